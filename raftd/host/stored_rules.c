@@ -91,3 +91,21 @@ host_set_enforced_rules(struct host *h, uint64_t version)
 {
 	h->report.rules.enforced = version;
 }
+
+void
+host_set_access_file(struct host *h, const char *digest)
+{
+	h->report.rules.file = digest;
+}
+
+void
+host_set_reload_refused(struct host *h, bool is_refused)
+{
+	h->report.rules.is_reload_refused = is_refused;
+}
+
+uint64_t
+host_users_rev(const struct host *h)
+{
+	return h->ops->guards != NULL ? h->ops->guards->auth_rev(h->fsm) : 0;
+}

@@ -32,5 +32,11 @@ struct mp_span host_stored_rules_text(const struct host *);
 bool host_expects_leader(const struct host *);
 /* Set the version that the status reports.  It begins as RULES_UNKNOWN. */
 void host_set_enforced_rules(struct host *, uint64_t version);
+/* Borrow the digest of the access file for the status; "": there is none. */
+void host_set_access_file(struct host *, const char *digest);
+/* Set whether the last reload has failed, for the status. */
+void host_set_reload_refused(struct host *, bool);
+/* Return the revision of the table of etcd's users, or 0. */
+uint64_t host_users_rev(const struct host *);
 
 #endif

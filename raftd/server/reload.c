@@ -241,6 +241,10 @@ reload_access_rules(struct server *s, struct errtext *et)
 		return errtext(et, -EINVAL, "'%.100s' contains no access rule",
 		    s->conf->access);
 	}
+	if (!access_digest(new, s->access_digest)) {
+		access_free(new);
+		return errtext(et, -ENOMEM, "out of memory");
+	}
 	while ((warning = access_next_warning(new, &next)) != NULL)
 		log_event(HOST_WARN, "event=access.line cause=%s",
 		    log_quote(quoted, sizeof(quoted), warning));
@@ -338,6 +342,7 @@ reload_conf(struct server *s)
 		reload_set_limits(s);
 		ret = reload_files(s, &et);
 	}
+	host_set_reload_refused(s->host, ret < 0);
 	if (ret < 0)
 		log_event(HOST_ERROR, "event=reload.failed cause=%s",
 		    log_quote(quoted, sizeof(quoted), et.text));

@@ -655,13 +655,13 @@ run_turn(struct server *s)
 	next = min_ns(next, peers_tick(s->peers, t));
 	next = min_ns(next, service_tick(s->service, t));
 	client_memory_tick(s->service);
-	next = min_ns(next, open_port_tick(s, t.mono_ns));
 	if (s->group_process != NULL)
 		next = min_ns(next, group_health_send(&s->health, s->host,
 					s->group_process->channel, t.mono_ns));
 	if (s->groups != NULL) {
 		next = min_ns(next, groups_tick(s->groups, t));
 		next = min_ns(next, spread_policy_tick(s, t.mono_ns));
+		open_port_check(s);
 		set_share(s, groups_count(s->groups));
 	}
 	if (s->stopping)

@@ -6,6 +6,7 @@
  *	server.c	runs the event loop
  *	open_port.c	warns of a port that bypasses authentication
  *	spread_policy.c	passes on the blocks and the stored access rules
+ *	root_users.c	finds the etcd users with the role root
  *	store_memory.c	warns if the stores outgrow the memory
  *	reload.c	applies the settings that can change
  *	host_env.c	serves the calls of the host
@@ -59,6 +60,7 @@ struct server {
 	struct tls *client_tls, *peer_tls; /* NULL: no TLS */
 	uint64_t certificate_check_ms;	   /* wall time of the next check */
 	struct rule_set rules;
+	char access_digest[ACCESS_DIGEST_MAX]; /* of rules.file, or "" */
 	/* number of request IDs that each user has taken */
 	/* client listeners; the last one is a copy of `internal` */
 	struct net_listener client[CONF_CLIENTS_MAX + 1];

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
 #include "raftd/server/children/group_process.h"
@@ -19,13 +20,34 @@
 
 #define RETRY_NS UINT64_C(100000000) /* until all processes have confirmed */
 
-/* The start of FDPASS_POLICY.  The text of the rules follows. */
+/*
+ * The start of FDPASS_POLICY.  The text of the rules follows, or for
+ * version 0 the names of struct root_users.
+ */
 struct policy_head {
 	uint64_t serial, rules_version;
 	struct blocks blocks;
 };
 
-/* Enforce these stored rules in this process. */
+/* Close the other ports if there are names, see access_new_roots(). */
+static void
+adopt_roots(struct server *s, struct mp_span names)
+{
+	const char *exempt = s->conf->auth_exempt;
+	const bool is_needed = names.len > 0 && strcmp(exempt, "*") != 0;
+
+	if (is_needed && s->rules.roots == NULL && s->rules.file == NULL &&
+	    s->group_process == NULL)
+		log_event(HOST_INFO,
+		    "event=auth.root_only text=\"etcd's authentication is "
+		    "enabled, so native and Kafka clients need access rules or "
+		    "the role 'root', see raftkit-etcd-auth(7)\"");
+	rule_set_replace_roots(&s->rules,
+	    is_needed ? access_new_roots(names, exempt, geteuid()) : NULL,
+	    is_needed);
+}
+
+/* Enforce these stored rules in this process.  See also struct policy_head. */
 static void
 adopt_rules(struct server *s, uint64_t version, struct mp_span text)
 {
@@ -35,6 +57,7 @@ adopt_rules(struct server *s, uint64_t version, struct mp_span text)
 	if (rule_set_adopt(&s->rules, version, text, &et) < 0)
 		log_event(HOST_ERROR, "event=access.invalid cause=%s",
 		    log_quote(quoted, sizeof(quoted), et.text));
+	adopt_roots(s, version == 0 ? text : mp_span(NULL, 0));
 	service_set_rules(s->service, &s->rules);
 }
 
@@ -99,13 +122,20 @@ take_blocks(struct server *s)
 	service_set_blocks(s->service, &list);
 }
 
+static struct mp_span
+get_text(const struct server *s, uint64_t version)
+{
+	return version == 0 ? root_users_get(&s->policy.roots)
+			    : host_stored_rules_text(s->host);
+}
+
 static void
 take_rules(struct server *s, uint64_t version)
 {
 	struct gateway_options opt;
 
 	s->policy.rules_version = version;
-	adopt_rules(s, version, host_stored_rules_text(s->host));
+	adopt_rules(s, version, get_text(s, version));
 	if (version != 0 && s->rules.stored_version != RULES_UNKNOWN)
 		log_event(HOST_INFO, "event=access.rules version=%llu",
 		    (unsigned long long)version);
@@ -123,7 +153,7 @@ pack_policy(struct server *s)
 	struct spread_policy *p = &s->policy;
 	const struct policy_head head = {
 	    p->message.serial + 1, s->rules.stored_version, p->blocks};
-	const struct mp_span text = host_stored_rules_text(s->host);
+	const struct mp_span text = get_text(s, head.rules_version);
 	struct mp_buf *b = &p->message.bytes;
 
 	p->message.serial = p->packet.serial = head.serial;
@@ -143,9 +173,11 @@ pack_policy(struct server *s)
 static bool
 take_policy(struct server *s, uint64_t rules_version)
 {
-	const struct spread_policy *p = &s->policy;
+	struct spread_policy *p = &s->policy;
+	const bool has_new_roots = root_users_update(&p->roots, s->host);
 	const bool has_new_blocks = host_blocks(s->host, NULL) != p->blocks_rev;
-	const bool has_new_rules = rules_version != p->rules_version;
+	const bool has_new_rules = rules_version != p->rules_version ||
+				   (has_new_roots && rules_version == 0);
 
 	if (has_new_rules)
 		take_rules(s, rules_version);
@@ -193,6 +225,7 @@ spread_policy_tick(struct server *s, uint64_t now_ns)
 void
 spread_policy_start(struct server *s)
 {
+	host_set_access_file(s->host, s->access_digest);
 	if (s->group_process != NULL)
 		follow_message(s);
 	else
@@ -202,6 +235,7 @@ spread_policy_start(struct server *s)
 void
 spread_policy_release(struct spread_policy *p)
 {
+	mp_buf_release(&p->roots.names);
 	mp_buf_release(&p->message.bytes);
 	mp_buf_release(&p->packet.bytes);
 }

@@ -16,6 +16,7 @@
 
 #include "raftctl/lib/wire/blocks.h"
 #include "raftd/server/children/policy.h"
+#include "raftd/server/root_users.h"
 
 struct fdpass_message;
 struct server;
@@ -25,6 +26,7 @@ struct spread_policy {
 	struct blocks blocks;
 	uint64_t blocks_rev;	/* of the stored list; 0: there is none */
 	uint64_t rules_version; /* as group 1 has last reported it */
+	struct root_users roots;
 	struct policy_message message; /* for the groups */
 	struct policy_message packet;  /* for the gateways */
 };

@@ -16,7 +16,9 @@ struct rules_state {
 	/* the write that commits this index on disk; UINT64_MAX: none yet */
 	uint64_t seq;
 	uint64_t enforced; /* see host_set_enforced_rules() */
-	bool may_lack;	   /* at the start, the state may have lacked rules */
+	const char *file;  /* see host_set_access_file() */
+	bool is_reload_refused;
+	bool may_lack; /* at the start, the state may have lacked rules */
 };
 
 struct report_state {

@@ -386,7 +386,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 
 	raft_status(h->raft, &h->st);
 	host_hello_fill(h, 0, &self);
-	mp_put_map(b, 71 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
+	mp_put_map(b, 74 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
 	mp_put_kv_u64(b, "id", h->opt.id);
 	put_name(b, h, h->opt.id);
 	mp_put_kv_str(b, "address", self.address);
@@ -402,6 +402,9 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 		mp_put_kv_u64(b, "access_version", h->report.rules.enforced);
 	else
 		mp_put_kv_nil(b, "access_version");
+	mp_put_kv_u64(b, "access_stored", h->report.rules.rev);
+	put_text(b, "access_file", h->report.rules.file);
+	mp_put_kv_bool(b, "reload_refused", h->report.rules.is_reload_refused);
 	mp_put_kv_u64(b, "level", level_reported(h));
 	mp_put_kv_u64(b, "level_max", self.level);
 	mp_put_kv_u64(b, "level_known", self.level_known);

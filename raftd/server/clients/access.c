@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/hmac.h"
 #include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/users/auth_table.h"
@@ -18,56 +20,14 @@
 #include "raftd/fsm/args.h"
 #include "raftd/fsm/kv/reserved.h"
 #include "raftd/host/dispatch/method.h"
+#include "raftd/server/clients/access_internal.h"
 
-/*
- * Each right includes the rights before it in this list.  Exception: `read` and
- * `write` do not include `backup`.
- */
-enum right { RIGHT_NONE, RIGHT_BACKUP, RIGHT_READ, RIGHT_WRITE, RIGHT_ADMIN };
-
-static const char *const right_name[] = {
+const char *const access_right_name[] = {
     [RIGHT_NONE] = "ask",
     [RIGHT_BACKUP] = "backup",
     [RIGHT_READ] = "read",
     [RIGHT_WRITE] = "write",
     [RIGHT_ADMIN] = "admin",
-};
-
-struct rule {
-	char *who; /* "*": any client */
-	enum right right;
-	char *group;   /* "*": any group */
-	char *keys;    /* prefix of the keys; "": all keys */
-	char *warning; /* or NULL */
-};
-
-struct access {
-	struct rule *rule;
-	size_t count;
-	const struct access *also; /* see access_chain() */
-	bool is_unknown;	   /* see access_new_unknown() */
-};
-
-struct grant {
-	enum right right;
-	const char *keys;
-	size_t len;
-	/* If true, the grant allows only one thing: reading the metadata of a
-	 * Kafka topic.  TOPIC/ must begin with the prefix in `keys`. */
-	bool for_topic_records;
-	/* With for_topic_records: the right of a rule for all groups.  It also
-	 * applies to the topic's keys in group 1, see has_topic_right(). */
-	enum right everywhere;
-};
-
-struct access_grants {
-	size_t count;
-	struct access_grants *also; /* from access.also, or NULL */
-	bool is_unknown;
-	bool reads_all;	   /* every key, directly or in a backup */
-	bool lists_groups; /* so it may check the health of each */
-	char who[ACCESS_WHO_MAX];
-	struct grant grant[];
 };
 
 /* ---- the file ---------------------------------------------------------- */
@@ -120,14 +80,8 @@ proved_name(const char *who)
 	return "";
 }
 
-/*
- * Normalize a client name from the access file: replace "user:NAME" by
- * "uid:NUMBER", and remove leading zeros from a number.  If this machine has no
- * such user, return NO_CLIENT, with a warning in *et.  If the name is invalid,
- * return NULL, with the reason in *et.
- */
-static char *
-parse_client(const char *word, struct errtext *et)
+char *
+access_parse_client(const char *word, struct errtext *et)
 {
 	const struct passwd *pw;
 	char text[ACCESS_WHO_MAX];
@@ -236,6 +190,17 @@ check_literals(const char *who, const char *keys, struct errtext *et)
 		    has_invisible(name) ? name : keys);
 }
 
+enum right
+access_find_right(struct mp_span name)
+{
+	enum right right = RIGHT_ADMIN;
+
+	while (
+	    right > RIGHT_NONE && !mp_span_eq(name, access_right_name[right]))
+		right--;
+	return right;
+}
+
 static int
 parse_rule(char *text, struct rule *l, struct errtext *et)
 {
@@ -254,16 +219,13 @@ parse_rule(char *text, struct rule *l, struct errtext *et)
 		return errtext(et, -EINVAL,
 		    "a comment after a key prefix is ambiguous, because keys "
 		    "can contain '#': put the comment on a separate line");
-	l->who = parse_client(who, et);
+	l->who = access_parse_client(who, et);
 	if (l->who == NULL)
 		return -EINVAL;
-	for (l->right = RIGHT_ADMIN; l->right > RIGHT_NONE; l->right--)
-		if (strcmp(right, right_name[l->right]) == 0)
-			break;
+	l->right = access_find_right(mp_span(right, strlen(right)));
 	if (l->right == RIGHT_NONE)
 		return errtext(et, -EINVAL,
-		    "invalid right '%.32s': use read, write, backup or admin",
-		    right);
+		    "invalid right '%.32s': use " ACCESS_RIGHT_NAMES, right);
 	if (group[0] == '\0')
 		group = any;
 	if (strcmp(group, "*") != 0 && !registry_is_name(group)) {
@@ -279,7 +241,7 @@ parse_rule(char *text, struct rule *l, struct errtext *et)
 		return errtext(et, -EINVAL,
 		    "the right '%s' applies to the whole group: remove the "
 		    "key prefix",
-		    right_name[l->right]);
+		    access_right_name[l->right]);
 	check_literals(who, keys, et);
 	l->group = strdup(registry_group_text(group));
 	l->keys = strdup(keys);
@@ -289,7 +251,7 @@ parse_rule(char *text, struct rule *l, struct errtext *et)
 }
 
 static int
-add_rule(struct access *a, char *text, struct errtext *et)
+add_rule(struct access *a, char *text, unsigned line, struct errtext *et)
 {
 	struct rule *rule;
 
@@ -304,7 +266,7 @@ add_rule(struct access *a, char *text, struct errtext *et)
 		return errtext(et, -ENOMEM, "out of memory");
 	a->rule = rule;
 	rule += a->count++;
-	memset(rule, 0, sizeof(*rule));
+	*rule = (struct rule){.line = line};
 	return parse_rule(text, rule, et);
 }
 
@@ -340,7 +302,7 @@ access_parse(
 			break;
 		}
 		*end = '\0';
-		error = add_rule(a, at, &why);
+		error = add_rule(a, at, number, &why);
 		if (error == 0 && why.text[0] != '\0')
 			error = add_warning(a, number, &why);
 		if (error != 0)
@@ -369,6 +331,8 @@ access_read_file(const char *path, struct access **out, struct errtext *et)
 		return error;
 	error = access_parse(text, len, out, &why);
 	free(text);
+	if (error == 0)
+		(*out)->is_file = true;
 	return error == 0
 		   ? 0
 		   : errtext(et, error, "'%.100s': %.140s", path, why.text);
@@ -399,6 +363,41 @@ access_is_unknown(const struct access *a)
 	return a != NULL && a->is_unknown;
 }
 
+static int
+compare_signatures(const void *a, const void *b)
+{
+	return memcmp(a, b, HMAC_LEN);
+}
+
+bool
+access_digest(const struct access *a, char text[ACCESS_DIGEST_MAX])
+{
+	uint8_t(*each)[HMAC_LEN] = calloc(a->count + 1, HMAC_LEN);
+	uint8_t all[HMAC_LEN] = {0};
+	size_t count = 0;
+
+	if (each == NULL)
+		return false;
+	for (const struct rule *l = a->rule; l < a->rule + a->count; l++) {
+		const char *const word[] = {
+		    l->who, access_right_name[l->right], l->group, l->keys};
+
+		if (strcmp(l->who, "*") != 0 && *proved_name(l->who) == '\0')
+			continue;
+		for (size_t i = 0; i < sizeof(word) / sizeof(word[0]); i++)
+			hmac_sha256(each[count], HMAC_LEN, word[i],
+			    strlen(word[i]), each[count]);
+		count++;
+	}
+	qsort(each, count, HMAC_LEN, compare_signatures);
+	for (size_t i = 0; i < count; i++)
+		if (i == 0 || compare_signatures(each[i - 1], each[i]) != 0)
+			hmac_sha256(all, HMAC_LEN, each[i], HMAC_LEN, all);
+	free(each);
+	(void)hex_encode(all, ACCESS_DIGEST_MAX / 2, text);
+	return true;
+}
+
 bool
 access_is_empty(const struct access *a)
 {
@@ -417,8 +416,8 @@ access_next_warning(const struct access *a, size_t *next)
 
 /* ---- rights of a client ------------------------------------------------ */
 
-static bool
-applies_to_client(const struct rule *l, const char *who)
+bool
+access_applies_to_client(const struct rule *l, const char *who)
 {
 	return strcmp(l->who, "*") == 0 || strcmp(l->who, who) == 0;
 }
@@ -434,7 +433,7 @@ bool
 access_admits_everybody(const struct access *a)
 {
 	for (size_t i = 0; i < a->count; i++)
-		if (applies_to_client(&a->rule[i], "") &&
+		if (access_applies_to_client(&a->rule[i], "") &&
 		    applies_to_group(&a->rule[i], "1", NULL))
 			return a->also == NULL ||
 			       access_admits_everybody(a->also);
@@ -519,16 +518,17 @@ collect_grants(
 	g->count = 0;
 	g->also = NULL;
 	g->is_unknown = a->is_unknown;
+	g->is_roots = a->is_roots;
 	g->lists_groups = false;
 	(void)snprintf(g->who, sizeof(g->who), "%s", who);
 	(void)snprintf(number, sizeof(number), "%u", group);
 	if (strcmp(who, WIRE_SERVER) == 0 || is_unlisted_root(a, who))
 		g->grant[g->count++] =
-		    (struct grant){RIGHT_ADMIN, "", 0, false, RIGHT_NONE};
+		    (struct grant){.right = RIGHT_ADMIN, .keys = ""};
 	for (size_t i = 0; i < a->count; i++) {
 		const struct rule *l = &a->rule[i];
 
-		if (!applies_to_client(l, who))
+		if (!access_applies_to_client(l, who))
 			continue;
 		g->lists_groups |=
 		    applies_to_group(l, "1", NULL) &&
@@ -538,17 +538,18 @@ collect_grants(
 		if (group == 1 && l->right >= RIGHT_READ)
 			g->grant[g->count++] = (struct grant){RIGHT_NONE,
 			    l->keys, strlen(l->keys), true,
-			    strcmp(l->group, "*") == 0 ? l->right : RIGHT_NONE};
+			    strcmp(l->group, "*") == 0 ? l->right : RIGHT_NONE,
+			    l};
 		if (!applies_to_group(l, number, name))
 			continue;
 		g->grant[g->count++] = (struct grant){
-		    l->right, l->keys, strlen(l->keys), false, RIGHT_NONE};
+		    l->right, l->keys, strlen(l->keys), false, RIGHT_NONE, l};
 		/* Also allow the client to read the list of groups, because a
 		 * backup of all groups needs this list. */
 		if (l->right == RIGHT_BACKUP)
 			g->grant[g->count++] =
 			    (struct grant){RIGHT_READ, REGISTRY_OURS,
-				strlen(REGISTRY_OURS), false, RIGHT_NONE};
+				strlen(REGISTRY_OURS), false, RIGHT_NONE, l};
 	}
 	g->reads_all = false;
 	for (size_t i = 0; i < g->count; i++)
@@ -1068,13 +1069,32 @@ need_for_method(struct need *n, enum fsm_right right)
 	}
 }
 
+bool
+access_link_allows(
+    const struct access_grants *g, enum right right, struct mp_span key)
+{
+	const struct fsm_touch touch = {.object = FSM_KEY,
+	    .use = right == RIGHT_READ ? FSM_READS : FSM_STORES,
+	    .name = key,
+	    .is_simple = true};
+	struct need n = {.grants = g};
+
+	if (right == RIGHT_BACKUP)
+		need_for_method(&n, FSM_RIGHT_BACKUP);
+	else if (right == RIGHT_ADMIN)
+		need_for_method(&n, FSM_RIGHT_ADMIN);
+	else
+		need_touch(&n, &touch);
+	return !n.is_refused;
+}
+
 /* Describe the missing right, without any data that the client may not see. */
 static void
 describe_refusal(const struct need *n, struct wire_error *err)
 {
 	const char *who = n->grants->who[0] != '\0' ? n->grants->who
 						    : "a client without a name";
-	const char *right = right_name[n->right];
+	const char *right = access_right_name[n->right];
 
 	if (n->for_lease)
 		(void)snprintf(err->message, sizeof(err->message),
@@ -1184,6 +1204,8 @@ check_link(const struct access_grants *g, const struct fsm_ops *ops,
 			   : kvargs_fail(err, WIRE_NO_LEADER,
 				 "this server does not know the access rules "
 				 "until it has caught up with a leader");
+	if (g->is_roots && !g->reads_all)
+		return access_check_roleless(g->who, f->method, err);
 	need_for_method(&n, m != NULL ? m->right : FSM_RIGHT_ADMIN);
 	if (n.is_refused && m != NULL && g->lists_groups && shows_health(m))
 		n.is_refused = false;

@@ -37,6 +37,7 @@
 #define ACCESS_WHO_MAX 72 /* size of "cn:", a name of 64 bytes, and the NUL */
 #define ACCESS_FILE_MAX (1u << 20)
 #define ACCESS_LINES_MAX 4096
+#define ACCESS_DIGEST_MAX 17 /* size of 16 hex digits and the NUL */
 
 struct access;
 /* Rights of one client in one group, collected from all lines. */
@@ -65,6 +66,26 @@ struct access *access_new_unknown(unsigned own_uid);
  */
 void access_chain(struct access *rules, const struct access *also);
 bool access_is_unknown(const struct access *); /* the argument can be NULL */
+/*
+ * Return the rules that keep the other ports as strict as etcd's: they admit
+ * the users of struct root_users, and the client `exempt` unless it is "".
+ * Other clients can only ask for the status and the members.  Return NULL if
+ * out of memory.
+ */
+struct access *access_new_roots(
+    struct mp_span names, const char *exempt, unsigned own_uid);
+/*
+ * Return the rules, or NULL if they do not apply to this client.  Those of
+ * access_new_roots() apply neither to Unix sockets, which have file modes, nor
+ * to etcd and HTTP clients, whose roles the gateway checks.
+ */
+const struct access *access_select(
+    const struct access *, const char *who, bool is_etcd);
+/*
+ * Write a digest of the rules, without those for the users of this machine.
+ * Order and repetitions do not count.  Return false if out of memory.
+ */
+bool access_digest(const struct access *, char text[ACCESS_DIGEST_MAX]);
 /* Return true if no line grants a right. */
 bool access_is_empty(const struct access *);
 /* Return true if a client without a name has a right in group 1. */

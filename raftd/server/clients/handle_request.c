@@ -28,6 +28,7 @@
 #include "raftd/server/clients/connection.h"
 #include "raftd/server/clients/count_load.h"
 #include "raftd/server/clients/decide.h"
+#include "raftd/server/clients/explain_rights.h"
 #include "raftd/server/clients/list_clients.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/net.h"
@@ -177,6 +178,11 @@ get_sender(struct conn *c, struct sender *s)
 		return true;
 	if (c->grants == NULL || c->grants_version != opt->access_version) {
 		identify_client(c);
+		/* raftd-kafka names its clients only in stream groups. */
+		if (access_select(opt->access, c->who,
+			c->represents && opt->group == HOST_GROUP_DEFAULT) ==
+		    NULL)
+			return true;
 		access_grants_free(c->grants);
 		c->grants = access_grants_new(
 		    opt->access, c->who, opt->group, opt->group_name);
@@ -781,6 +787,8 @@ static const struct conn_method {
     {NAME(TRACE_METHOD), STAGE_READ, is_notification, handle_trace},
     {NAME("clients"), STAGE_ALLOWED, is_unguarded, list_connections},
     {NAME("access.rules"), STAGE_HAS_ROOM, is_from_server, send_rules},
+    {NAME("access.check"), STAGE_ALLOWED, is_unguarded, explain_decision},
+    {NAME("access.rights"), STAGE_HAS_ROOM, is_request, explain_own_rights},
     {NAME("access.denied"), STAGE_HAS_ROOM, is_from_server, log_gateway_denial},
     {NAME("clients.block"), STAGE_ALLOWED, blocked_has_objection,
 	blocked_send_objection},

@@ -20,6 +20,7 @@ rule_set_release(struct rule_set *s)
 	access_free(s->file);
 	access_free(s->stored);
 	access_free(s->unknown);
+	access_free(s->roots);
 }
 
 static void
@@ -37,6 +38,20 @@ rule_set_replace_file(struct rule_set *s, struct access *file)
 	access_free(s->file);
 	s->file = file;
 	note_change(s);
+}
+
+void
+rule_set_replace_roots(struct rule_set *s, struct access *roots, bool is_needed)
+{
+	const bool has_effect =
+	    s->file == NULL && s->stored == NULL &&
+	    (is_needed || s->roots != NULL || s->lacks_roots);
+
+	access_free(s->roots);
+	s->roots = roots;
+	s->lacks_roots = is_needed && roots == NULL;
+	if (has_effect)
+		note_change(s);
 }
 
 int
@@ -62,7 +77,9 @@ rule_set_get(const struct rule_set *s)
 {
 	if (s->stored_version == RULES_UNKNOWN)
 		return s->unknown;
-	return s->stored != NULL ? s->stored : s->file;
+	if (s->stored != NULL || s->file != NULL)
+		return s->stored != NULL ? s->stored : s->file;
+	return s->lacks_roots ? s->unknown : s->roots;
 }
 
 static enum wire_status

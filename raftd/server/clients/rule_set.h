@@ -17,7 +17,9 @@
 struct rule_set {
 	struct access *file, *stored; /* NULL: there are none */
 	struct access *unknown;	      /* see access_new_unknown() */
-	uint64_t stored_version;      /* as in struct stored_rules */
+	struct access *roots;	 /* see access_new_roots(); NULL: not needed */
+	bool lacks_roots;	 /* their memory is missing, so admit nobody */
+	uint64_t stored_version; /* as in struct stored_rules */
 	/* This grows with each change, which frees the previous rules.  0:
 	 * there have never been rules. */
 	unsigned version;
@@ -34,6 +36,8 @@ void rule_set_replace_file(struct rule_set *, struct access *);
  */
 int rule_set_adopt(
     struct rule_set *, uint64_t version, struct mp_span text, struct errtext *);
+/* Replace the rules that apply without others, and take ownership of them. */
+void rule_set_replace_roots(struct rule_set *, struct access *, bool is_needed);
 /* Return all rules as a chain, or NULL if everything is allowed. */
 const struct access *rule_set_get(const struct rule_set *);
 /*

@@ -277,6 +277,8 @@ const struct conf_setting conf_settings[] = {
 	.argument = "FILE", .help = "private key for --peer-tls-cert"},
     {"access", 0, "RAFT_ACCESS", CONF_TEXT, TEXT(access), .argument = "FILE",
 	.help = "access rules (raftd.access(5)); default: allow all"},
+    {"auth-exempt", 0, "RAFT_AUTH_EXEMPT", CONF_TEXT, TEXT(auth_exempt),
+	.argument = "CLIENT", .help = "cn:NAME or * that needs no etcd role"},
     {"insecure", 0, "RAFT_INSECURE", CONF_BOOL, AT(insecure),
 	.help = "allow remote TCP connections without TLS"},
     {"insecure-http", 0, "RAFT_INSECURE_HTTP", CONF_BOOL, AT(insecure_http),
@@ -464,6 +466,14 @@ check_login(const char *gateway, const char *listening, bool has_login,
 		return 0;
 	return errtext(et, -EINVAL, "'%s-login' is set, but '%s' is not",
 	    gateway, gateway);
+}
+
+static bool
+is_exemption(const char *who)
+{
+	return who[0] == '\0' || strcmp(who, "*") == 0 ||
+	       (strncmp(who, "cn:", 3) == 0 && who[3] != '\0' &&
+		   strpbrk(who, ",*\n") == NULL);
 }
 
 /* Check the Kafka address.  Kafka clients do not support Unix sockets. */
@@ -659,6 +669,10 @@ conf_validate(struct conf *c, struct errtext *et)
 	    check_tls_complete(&c->peer_tls, "peer", et) < 0 ||
 	    check_addresses(c, et) < 0 || check_distinct(c, et) < 0)
 		return -EINVAL;
+	if (!is_exemption(c->auth_exempt))
+		return errtext(et, -EINVAL,
+		    "setting 'auth-exempt' must name one client, as cn:NAME, "
+		    "or be * for all");
 	if (c->host.election_ns < 2 * c->host.heartbeat_ns)
 		return errtext(et, -EINVAL,
 		    "setting 'election' must be at least as long as two "

@@ -97,7 +97,8 @@ struct conf {
 	char cluster[64];
 	char name[64];
 	char file[256];
-	char access[256]; /* file of access rules; "": allow all */
+	char access[256];     /* file of access rules; "": allow all */
+	char auth_exempt[72]; /* client that needs no etcd role, or "" */
 	/* TLS files.  Either all three are set, or all are empty. */
 	struct conf_tls {
 		char ca[256], cert[256], key[256];

@@ -22,7 +22,7 @@ static const struct {
 } subjects[] = {
     {"server and cluster", "id dir bootstrap join cluster name config"},
     {"addresses", "peer advertise client"},
-    {"security", "client-users client-tls peer-tls access insecure"},
+    {"security", "client-users client-tls peer-tls access auth insecure"},
     {"limits", "key-max value-max store-max history txn-ops-max connections "
 	       "request-timeout client-requests client-output"},
     {"elections and replication",

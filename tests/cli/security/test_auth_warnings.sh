@@ -33,7 +33,8 @@ call() { # PATH BODY [TOKEN]
 root='{"name": "root", "password": "secret"}'
 printf '%s\n' "uid:$(id -u) admin" '* write jobs' >access
 export RAFT_ENDPOINTS="$T/c1,$T/c2,$T/c3"
-serve 1 --gateway 127.0.0.1:0
+serve 1 --gateway 127.0.0.1:0 --client 127.0.0.1:0
+export RAFT_AUTH_EXEMPT='*'
 serve 2 --client 127.0.0.1:0
 open=$server
 serve 3 --client 127.0.0.1:0 --access "$T/access"
@@ -52,7 +53,17 @@ call enable '{}' >/dev/null
 ok "doctor names the member whose port is open" warned "server 2 true;"
 ok "that member logs the warning once" wait_for 30 logged 2 1
 like "the warning names the port and says what to do" "$(cat log2)" \
-    "*port 127.0.0.1:[1-9]*set 'access'*"
+    "*port 127.0.0.1:[1-9]*remove the setting 'auth-exempt'*"
+tcp_of() { # ID
+	raftctl -t 30s -s "$T/c$1" status -j |
+	    jq -r '.client[] | select(startswith("unix:") | not)'
+}
+ok "the exemption keeps a port open" raftctl -t 30s -s "$(tcp_of 2)" get fruit
+must_fail "by default, a port without TLS is closed" 77 \
+    raftctl -t 30s -s "$(tcp_of 1)" get fruit
+like "the error names the steps" "$(cat "$T/err")" "*Unix socket*auth-exempt*"
+must_fail "an exemption must name a client" 78 \
+    raftd -n 4 -d "$T/d4" --auth-exempt admin --check-config
 
 echo '* read * public/' >>access
 kill -s HUP $guarded
