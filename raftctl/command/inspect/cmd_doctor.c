@@ -11,6 +11,7 @@
 #include "raftctl/command/inspect/check_groups.h"
 #include "raftctl/command/inspect/check_links.h"
 #include "raftctl/command/inspect/check_listeners.h"
+#include "raftctl/command/inspect/check_rules.h"
 #include "raftctl/command/inspect/check_stores.h"
 #include "raftctl/command/inspect/check_users.h"
 #include "raftctl/command/inspect/commands.h"
@@ -523,6 +524,7 @@ check_cluster(
 	check_slow_links(f, s);
 	check_blocks(cli, f);
 	check_groups(cli, f, s, CHECK_ALL, replicas);
+	check_rules(f, s, replicas);
 	check_digests(f, s, replicas);
 	check_stores(f, s, replicas);
 	check_prefixes(cli, f, s, replicas);
