@@ -101,7 +101,8 @@ const struct command_examples cli_example_table[] = {
     {"clients", "raftctl clients\n"
 		"raftctl clients --users\n"},
     {"access", "raftctl access set rules.txt\n"
-	       "raftctl access show\n"},
+	       "raftctl access show\n"
+	       "raftctl access rights\n"},
     {"block", "raftctl block cn:reports 10m\n"
 	      "raftctl block --list\n"
 	      "raftctl block --lift cn:reports\n"},

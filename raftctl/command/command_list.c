@@ -93,6 +93,8 @@ static const struct command_form cert_verbs[] = {
     {0},
 };
 static const struct command_form access_verbs[] = {
+    {.verb = "check", .kinds = {NOTHING, NOTHING, KEYS}},
+    {.verb = "rights"},
     {.verb = "set"},
     {.verb = "show"},
     {0},
@@ -233,9 +235,9 @@ const struct command cli_command_table[] = {
     {"user", "add NAME | ls | passwd NAME | rm NAME",
 	"manage the users and passwords of Kafka and etcd clients", cmd_user,
 	cmd_user_options, user_verbs, OWN_TLS},
-    {"access", "set FILE|- | show",
-	"store or print the access rules of the whole cluster", cmd_access,
-	cmd_access_options, access_verbs, OWN_TLS},
+    {"access", "set FILE|- | show | rights | check CLIENT RIGHT [KEY]",
+	"store or print the cluster's access rules, or ask about rights",
+	cmd_access, cmd_access_options, access_verbs, OWN_TLS},
     {"status", "", "print the status of one server, or of all members with -a",
 	cmd_status, cmd_all_options, plain, AGENT_TLS},
     {"wait",

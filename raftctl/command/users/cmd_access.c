@@ -1,11 +1,12 @@
 /*
- * cmd_access.c - access: store or print the access rules of the cluster.
+ * cmd_access.c - access: store or print the access rules, or ask about rights.
  */
 #include <errno.h>
 #include <getopt.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/command/users/ask_rights.h"
 #include "raftctl/command/users/await_servers.h"
 #include "raftctl/command/users/commands.h"
 #include "raftctl/lib/base/jsontext.h"
@@ -13,7 +14,7 @@
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/wire/registry.h"
 
-#define OPERANDS_MAX 1 /* after the verb */
+#define OPERANDS_MAX 3 /* after the verb */
 
 enum { OPTION_IF_VERSION };
 
@@ -145,15 +146,31 @@ set_rules(struct cli *cli, const struct access_args *a)
 
 /* ---- arguments ----------------------------------------------------------- */
 
+static int
+list_rights(struct cli *cli, const struct access_args *)
+{
+	return ask_own_rights(cli);
+}
+
+static int
+check_right(struct cli *cli, const struct access_args *a)
+{
+	return ask_right(cli, a->operand[0], a->operand[1],
+	    a->operands > 2 ? a->operand[2] : "");
+}
+
 static const struct verb {
 	const char *name;
 	int (*run)(struct cli *, const struct access_args *);
 	const char *usage; /* of its operands */
-	int operands;
-	bool takes_version;
+	int operands_min, operands_max;
+	bool takes_version, takes_group;
 } verbs[] = {
-    {"set", set_rules, "one file, or - for standard input", 1, true},
-    {"show", show_rules, "no operands", 0, false},
+    {"set", set_rules, "one file, or - for standard input", 1, 1, true, false},
+    {"show", show_rules, "no operands", 0, 0, false, false},
+    {"rights", list_rights, "no operands", 0, 0, false, true},
+    {"check", check_right, "a client, a right, and optionally a key", 2, 3,
+	false, true},
 };
 
 static int
@@ -203,12 +220,13 @@ cmd_access(struct cli *cli, int argc, char **argv)
 		return status;
 	if (v == NULL)
 		return cli_usage(cli, "'access' takes: %s", cli->command->args);
-	if (a.operands != v->operands)
+	if (a.operands < v->operands_min || a.operands > v->operands_max)
 		return cli_usage(
 		    cli, "'access %s' takes %s", v->name, v->usage);
 	if (a.has_version && !v->takes_version)
 		return cli_usage(cli, "only 'access set' takes --if-version");
 	/* The rules apply to all groups, and group 1 stores them. */
-	cli->group = "1";
+	if (!v->takes_group)
+		cli->group = "1";
 	return v->run(cli, &a);
 }
