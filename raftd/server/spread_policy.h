@@ -33,7 +33,7 @@ struct spread_policy {
 
 /* Set the first policy.  Call this before the server reads from a client. */
 void spread_policy_start(struct server *);
-/* In the first process, call this after each turn.  Return the next deadline. */
+/* The first process calls this after each turn.  Return the next deadline. */
 uint64_t spread_policy_tick(struct server *, uint64_t now_ns);
 /* Handle FDPASS_POLICY in the process of a group, and take its data. */
 void spread_policy_receive(struct server *, struct fdpass_message *);

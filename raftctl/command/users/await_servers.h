@@ -6,7 +6,7 @@
 
 #include "raftctl/command/members/query_members.h"
 
-/* A server has the change if `key` in the result of `method` is at least rev. */
+/* A server has the change once `key` in the result of `method` reaches rev. */
 struct awaited_change {
 	const char *method, *key;
 	uint64_t rev;

@@ -139,7 +139,7 @@ rules_are_current(struct kafka *k)
 void
 rules_expire(struct access_rules *a, uint64_t version)
 {
-	/* Until the first rules arrive, open requests continue as they began. */
+	/* Until the first rules arrive, open requests stay allowed. */
 	a->is_open |= a->wanted == 0;
 	if (a->wanted <= version)
 		a->wanted = version + 1;

@@ -8,9 +8,9 @@
  *
  * Each line of the file grants a right to a client, in one group or in all
  * groups.  The right covers all keys, or only the keys with a given prefix.  A
- * request without a matching line is refused.  Without rules, all
- * requests are allowed.  The local root user is an administrator unless the
- * file has a line for root, because root could edit the file anyway.
+ * request without a matching line is refused.  Without rules, all requests are
+ * allowed.  The local root user is an administrator unless the file has a line
+ * for root, because root could edit the file anyway.
  *
  * The rules that the cluster stores have the same form.  A request must pass
  * both them and the file, see access_chain() and rule_set.h.
@@ -141,8 +141,9 @@ struct access_verdict {
  * Check whether the client may send this request to a group with this state
  * machine.  Return WIRE_OK, WIRE_DENIED with a reason, or the error of the
  * method's parser.  Return WIRE_BUSY if the request names a lease that this
- * server does not know yet, and WIRE_NO_LEADER only for unknown rules.  Only administrators may call an unknown method.
- * The caller must release the verdict, also after an error.
+ * server does not know yet, and WIRE_NO_LEADER only for unknown rules.  Only
+ * administrators may call an unknown method.  The caller must release the
+ * verdict, also after an error.
  */
 enum wire_status access_check(const struct access_grants *,
     const struct fsm_ops *, const struct frame *, const struct access_leases *,
