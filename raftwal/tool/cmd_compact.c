@@ -172,9 +172,12 @@ compact_server(struct tool *t)
 		status =
 		    tool_fail(t, EX_PROTOCOL, "invalid response to 'compact'");
 	} else {
+		struct jsonwriter w = tool_begin_line(t);
+
 		cur = mp_cur_span(result);
 		status = 0;
-		(void)tool_print_json(show_value(&cur, t->encoding));
+		(void)jsonwriter_members(&w, &cur, NULL, NULL);
+		(void)tool_end_line(&w);
 	}
 	remote_close(server);
 	return status;

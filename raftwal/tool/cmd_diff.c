@@ -142,15 +142,24 @@ compare_logs(struct side side[2], struct verdict *v)
 	return error;
 }
 
-static json_t *
-record_json(const struct tool *t, const struct record *r)
+/* Write one of the two entries that differ, or null. */
+static void
+write_entry(const struct tool *t, struct jsonwriter *w, const char *name,
+    const struct record *r)
 {
 	struct record hidden;
 
+	if (r == NULL) {
+		jsonwriter_null(w, name);
+		return;
+	}
 	r = tool_hide_secret(t, r, &hidden);
-	return json_pack("{s:s,s:I,s:I,s:o}", "kind", show_kind(r), "term",
-	    (json_int_t)r->term, "stamp", (json_int_t)r->stamp, "op",
-	    show_op(r, t->encoding));
+	jsonwriter_begin(w, name);
+	jsonwriter_string(w, "kind", show_kind(r));
+	jsonwriter_i64(w, "term", (int64_t)r->term);
+	jsonwriter_i64(w, "stamp", (int64_t)r->stamp);
+	show_op(w, r);
+	jsonwriter_raw(w, "}");
 }
 
 static int
@@ -159,21 +168,22 @@ verdict_print(const struct tool *t, const struct verdict *v)
 	bool committed =
 	    v->at > 0 && v->at <= v->commit[0] && v->at <= v->commit[1];
 	bool same = v->at == 0 && v->only == NULL && !is_unknown(v);
-	json_t *a = NULL, *b = NULL;
 
 	meter_hide();
 	if (t->output == OUTPUT_JSON) {
-		if (v->at > 0) {
-			a = record_json(t, &v->r[0]);
-			b = record_json(t, &v->r[1]);
-		}
-		return tool_print_json(
-		    json_pack("{s:I,s:b,s:I,s:I,s:I,s:I,s:I,s:b,s:o?,s:o?}",
-			"group", (json_int_t)v->group, "ok", same, "from",
-			(json_int_t)v->from, "to", (json_int_t)v->to, "last",
-			(json_int_t)v->last[0], "last2", (json_int_t)v->last[1],
-			"index", (json_int_t)v->at, "committed", committed,
-			"entry", a, "entry2", b));
+		struct jsonwriter w = tool_begin_line(t);
+
+		jsonwriter_i64(&w, "group", v->group);
+		jsonwriter_bool(&w, "ok", same);
+		jsonwriter_i64(&w, "from", (int64_t)v->from);
+		jsonwriter_i64(&w, "to", (int64_t)v->to);
+		jsonwriter_i64(&w, "last", (int64_t)v->last[0]);
+		jsonwriter_i64(&w, "last2", (int64_t)v->last[1]);
+		jsonwriter_i64(&w, "index", (int64_t)v->at);
+		jsonwriter_bool(&w, "committed", committed);
+		write_entry(t, &w, "entry", v->at > 0 ? &v->r[0] : NULL);
+		write_entry(t, &w, "entry2", v->at > 0 ? &v->r[1] : NULL);
+		return tool_end_line(&w);
 	}
 	if (t->output == OUTPUT_FIELDS)
 		printf("%" PRIu32 "\t%s\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64

@@ -128,6 +128,22 @@ is_committed(const struct export *e, const struct record *r)
 }
 
 static int
+print_entry_json(struct export *e, const struct record *r)
+{
+	struct jsonwriter w = tool_begin_line(e->tool);
+
+	jsonwriter_i64(&w, "group", r->group);
+	jsonwriter_i64(&w, "index", (int64_t)r->index);
+	jsonwriter_i64(&w, "term", (int64_t)r->term);
+	jsonwriter_i64(&w, "stamp", (int64_t)r->stamp);
+	show_time(&w, record_clock_ms(&e->tool->clock, r));
+	jsonwriter_bool(&w, "committed", is_committed(e, r));
+	jsonwriter_string(&w, "kind", show_kind(r));
+	show_op(&w, r);
+	return tool_end_line(&w);
+}
+
+static int
 export_entry(const struct record *r, void *ctx)
 {
 	struct export *e = ctx;
@@ -139,13 +155,7 @@ export_entry(const struct record *r, void *ctx)
 		return 0;
 	r = tool_hide_secret(e->tool, r, &hidden);
 	if (e->tool->output == OUTPUT_JSON)
-		return tool_print_json(json_pack(
-		    "{s:I,s:I,s:I,s:I,s:o,s:b,s:s,s:o}", "group",
-		    (json_int_t)r->group, "index", (json_int_t)r->index, "term",
-		    (json_int_t)r->term, "stamp", (json_int_t)r->stamp,
-		    "time_ms", record_clock_json(&e->tool->clock, r),
-		    "committed", is_committed(e, r), "kind", show_kind(r), "op",
-		    show_op(r, e->tool->encoding)));
+		return print_entry_json(e, r);
 	show_op_line(r, line, sizeof(line));
 	printf("%" PRIu32 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64
 	       "\t%s\t%s\t%s\n",
@@ -171,21 +181,23 @@ omit_write(struct export *e, const struct record *r)
 	e->last_omitted = r->index;
 }
 
-static json_t *
-event_json(struct export *e, const struct record *r, const struct write_op *w,
+static int
+print_event(struct export *e, const struct record *r, const struct write_op *op,
     const char *type)
 {
-	enum show_encoding how =
-	    e->tool->encoding == SHOW_HEX ? SHOW_AUTO : e->tool->encoding;
-	json_t *o =
-	    json_pack("{s:I,s:I,s:I,s:s,s:s}", "index", (json_int_t)e->event++,
-		"time", (json_int_t)((r->stamp - e->stamp) * MS_NS), "process",
-		(json_int_t)e->process, "type", type, "f", w->f);
+	struct jsonwriter w = tool_begin_line(e->tool);
+	const enum output_encoding how =
+	    w.encoding == OUTPUT_HEX ? OUTPUT_AUTO : w.encoding;
 
-	(void)show_bytes(o, "key", w->key.p, w->key.len, how);
-	if (w->has_value)
-		(void)show_bytes(o, "value", w->value.p, w->value.len, how);
-	return o;
+	jsonwriter_i64(&w, "index", (int64_t)e->event++);
+	jsonwriter_i64(&w, "time", (int64_t)((r->stamp - e->stamp) * MS_NS));
+	jsonwriter_i64(&w, "process", (int64_t)e->process);
+	jsonwriter_string(&w, "type", type);
+	jsonwriter_string(&w, "f", op->f);
+	jsonwriter_bytes(&w, "key", op->key, how);
+	if (op->has_value)
+		jsonwriter_bytes(&w, "value", op->value, how);
+	return tool_end_line(&w);
 }
 
 static int
@@ -203,10 +215,9 @@ put_write(struct export *e, const struct record *r, const struct write_op *w)
 	if (mp_span_eq(w->key, REGISTRY_AUTH) &&
 	    tool_hide_secret(e->tool, r, &hidden) != r)
 		return 0;
-	error = tool_print_json(event_json(e, r, w, "invoke"));
+	error = print_event(e, r, w, "invoke");
 	if (error == 0)
-		error =
-		    tool_print_json(event_json(e, r, w, sure ? "ok" : "info"));
+		error = print_event(e, r, w, sure ? "ok" : "info");
 	/* In a history, a process must not continue after an operation with
 	 * unknown outcome.  Use a new process number. */
 	if (!sure)

@@ -41,6 +41,7 @@ print_record(
     const struct tool *t, const struct wal_place *p, const struct record *r)
 {
 	struct record hidden;
+	struct jsonwriter w;
 	char line[160];
 
 	r = tool_hide_secret(t, r, &hidden);
@@ -50,8 +51,9 @@ print_record(
 	}
 	switch (t->output) {
 	case OUTPUT_JSON:
-		return tool_print_json(show_record(
-		    p, r, record_clock_json(&t->clock, r), t->encoding));
+		w = tool_begin_line(t);
+		show_record(&w, p, r, record_clock_ms(&t->clock, r));
+		return tool_end_line(&w);
 	case OUTPUT_RAW:
 		if (r->payload != NULL)
 			(void)fwrite(r->payload, 1, r->len, stdout);

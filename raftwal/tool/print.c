@@ -185,3 +185,26 @@ tool_print_json(json_t *o)
 	free(line);
 	return ferror(stdout) ? -EPIPE : 0;
 }
+
+struct jsonwriter
+tool_begin_line(const struct tool *t)
+{
+	struct jsonwriter w = {.encoding = t->encoding, .is_verbatim = true};
+
+	jsonwriter_begin(&w, NULL);
+	return w;
+}
+
+int
+tool_end_line(struct jsonwriter *w)
+{
+	int error = -ENOMEM;
+
+	jsonwriter_raw(w, "}\n");
+	if (!w->text.failed) {
+		(void)fwrite(w->text.data, 1, w->text.len, stdout);
+		error = ferror(stdout) ? -EPIPE : 0;
+	}
+	mp_buf_release(&w->text);
+	return error;
+}

@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/program/jsonwriter.h"
 
 #define TOOL_FILE_MAX 128 /* size of a path below a data directory */
 
@@ -35,6 +36,10 @@ const char *tool_hex(const uint8_t id[16], char text[33]);
  * pipe.
  */
 int tool_print_json(json_t *);
+/* Return a writer with an open object, for tool_end_line(). */
+struct jsonwriter tool_begin_line(const struct tool *);
+/* Close the object, print it like tool_print_json(), and release the writer. */
+int tool_end_line(struct jsonwriter *);
 /*
  * Return the record to print.  Without --secrets, an entry that names
  * REGISTRY_AUTH becomes the command "secret" in `copy`.

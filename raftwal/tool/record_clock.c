@@ -117,12 +117,3 @@ record_clock_ms(const struct record_clock *c, const struct record *r)
 		   ? r->stamp + c->ahead_ms
 		   : 0;
 }
-
-json_t *
-record_clock_json(const struct record_clock *c, const struct record *r)
-{
-	const uint64_t ms = record_clock_ms(c, r);
-
-	return ms != 0 && ms < UINT64_C(1) << 53 ? json_integer((json_int_t)ms)
-						 : json_null();
-}

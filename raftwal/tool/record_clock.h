@@ -8,7 +8,6 @@
 #ifndef RAFTWAL_TOOL_RECORD_CLOCK_H
 #define RAFTWAL_TOOL_RECORD_CLOCK_H
 
-#include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -38,7 +37,5 @@ int record_clock_skip(struct record_clock *, struct disk *, uint64_t segment);
 void record_clock_read(struct record_clock *, const struct record *);
 /* Return milliseconds since 1970, or 0 if the record has no known time. */
 uint64_t record_clock_ms(const struct record_clock *, const struct record *);
-/* Return the same as a JSON number, or null. */
-json_t *record_clock_json(const struct record_clock *, const struct record *);
 
 #endif

@@ -54,10 +54,11 @@ select_check_options(const struct tool *t, bool only_entries)
 	check_selection(t, only_entries);
 	if (t->history && t->chose_output && t->output != OUTPUT_JSON)
 		tool_warn(t, "ignoring --output: a history is always JSON");
-	if (t->history && t->encoding == SHOW_HEX)
+	if (t->history && t->encoding == OUTPUT_HEX)
 		tool_warn(
 		    t, "ignoring --encoding: a history can use only base64");
-	if (!t->history && t->encoding != SHOW_AUTO && t->output != OUTPUT_JSON)
+	if (!t->history && t->encoding != OUTPUT_AUTO &&
+	    t->output != OUTPUT_JSON)
 		tool_warn(t, "ignoring --encoding: it needs --json");
 }
 

@@ -9,8 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/wire.h"
 
 #include "raftwal/file/bytes.h"
 #include "raftwal/repair/directory_info.h"
@@ -61,154 +62,6 @@ show_kind(const struct record *r)
 	return "unknown";
 }
 
-/* ---- JSON -------------------------------------------------------------- */
-
-/*
- * Encode bytes as a JSON string.  *suffix names the encoding, and the caller
- * appends it to the JSON key.
- */
-static json_t *
-encode_bytes(
-    const uint8_t *p, size_t len, enum show_encoding how, const char **suffix)
-{
-	json_t *s;
-
-	*suffix = "";
-	if (how == SHOW_AUTO) {
-		/* NULL if the bytes are not valid UTF-8 */
-		s = json_stringn(p == NULL ? "" : (const char *)p, len);
-		if (s != NULL)
-			return s;
-	}
-	*suffix = how == SHOW_HEX ? "_hex" : "_b64";
-	return how == SHOW_HEX ? jsontext_hex(p, len) : jsontext_base64(p, len);
-}
-
-int
-show_bytes(json_t *object, const char *key, const uint8_t *p, size_t len,
-    enum show_encoding how)
-{
-	const char *suffix;
-	char name[64];
-	json_t *s = encode_bytes(p, len, how, &suffix);
-
-	(void)snprintf(name, sizeof(name), "%s%s", key, suffix);
-	return json_object_set_new(object, name, s);
-}
-
-static json_t *
-number_json(uint64_t n)
-{
-	char text[24];
-
-	if (n <= JSON_INT_MAX)
-		return json_integer((json_int_t)n);
-	(void)snprintf(text, sizeof(text), "%" PRIu64, n);
-	return json_string(text);
-}
-
-static json_t *value_json(struct mp_cur *, enum show_encoding);
-
-/*
- * Encode bytes that have no JSON key, such as an array element.  There is no
- * key suffix to name the encoding, so wrap base64 or hex in an object such as
- * {"b64": ...}.
- */
-static json_t *
-bytes_json(struct mp_span b, enum show_encoding how)
-{
-	const char *suffix;
-	json_t *s = encode_bytes(b.p, b.len, how, &suffix);
-
-	return *suffix == '\0' ? s : json_pack("{s:o}", suffix + 1, s);
-}
-
-static json_t *
-array_json(struct mp_cur *c, enum show_encoding how)
-{
-	json_t *a = json_array();
-	uint32_t n;
-
-	if (mp_read_array(c, &n) < 0)
-		n = 0;
-	for (uint32_t i = 0; i < n && a != NULL; i++)
-		if (json_array_append_new(a, value_json(c, how)) < 0) {
-			json_decref(a);
-			return NULL;
-		}
-	return a;
-}
-
-static json_t *
-map_json(struct mp_cur *c, enum show_encoding how)
-{
-	json_t *o = json_object();
-	uint32_t n;
-
-	if (mp_read_map(c, &n) < 0)
-		n = 0;
-	for (uint32_t i = 0; i < n && o != NULL; i++) {
-		struct mp_span k = {0};
-		char key[128] = "";
-
-		if (mp_read_bytes(c, &k) < 0)
-			(void)mp_skip(c);
-		/* Keys in raftkit's own maps are short.  Longer ones are
-		 * truncated. */
-		for (size_t x = 0; x < k.len && x < sizeof(key) - 1; x++)
-			key[x] =
-			    k.p[x] >= ' ' && k.p[x] < 127 ? (char)k.p[x] : '?';
-		if (json_object_set_new(o, key, value_json(c, how)) < 0) {
-			json_decref(o);
-			return NULL;
-		}
-	}
-	return o;
-}
-
-/*
- * Convert any MessagePack value to JSON.  mp_scan() has already validated the
- * value and its nesting depth.
- */
-static json_t *
-value_json(struct mp_cur *c, enum show_encoding how)
-{
-	struct mp_span b;
-	uint64_t u;
-	int64_t i;
-	double d;
-	bool truth;
-
-	switch (mp_peek(c)) {
-	case MP_BOOL:
-		return mp_read_bool(c, &truth) < 0 ? NULL : json_boolean(truth);
-	case MP_UINT:
-		return mp_read_u64(c, &u) < 0 ? NULL : number_json(u);
-	case MP_INT:
-		return mp_read_i64(c, &i) < 0 ? NULL : json_integer(i);
-	case MP_FLOAT:
-		if (mp_read_double(c, &d) < 0)
-			return NULL;
-		return d - d == 0 ? json_real(d) : json_null();
-	case MP_STR:
-	case MP_BIN:
-		return mp_read_bytes(c, &b) < 0 ? NULL : bytes_json(b, how);
-	case MP_ARRAY:
-		return array_json(c, how);
-	case MP_MAP:
-		return map_json(c, how);
-	default:
-		(void)mp_skip(c);
-		return json_null();
-	}
-}
-
-json_t *
-show_value(struct mp_cur *c, enum show_encoding how)
-{
-	return value_json(c, how);
-}
-
 /* ---- operations -------------------------------------------------------- */
 
 struct command {
@@ -234,137 +87,144 @@ command_read(const struct record *r, struct command *out)
 	return 0;
 }
 
-/*
- * Convert a command to JSON.  For "put" and "delete", show the key and the
- * value as separate fields.
- */
-static json_t *
-command_json(const struct command *cmd, enum show_encoding how)
+/* For "put" and "delete", show the key and the value as separate members. */
+static void
+write_command(struct jsonwriter *w, const struct command *cmd)
 {
 	struct mp_cur c = mp_cur_span(cmd->params);
-	json_t *op = json_object();
 	struct mp_span b;
 	uint32_t n = 0;
 	bool put = mp_span_eq(cmd->method, "put");
 
-	show_bytes(op, "method", cmd->method.p, cmd->method.len, SHOW_AUTO);
+	jsonwriter_bytes(w, "method", cmd->method, OUTPUT_AUTO);
 	if ((!put && !mp_span_eq(cmd->method, "delete")) ||
 	    mp_read_array(&c, &n) < 0 || n < (put ? 2 : 1) ||
 	    mp_read_bytes(&c, &b) < 0) {
 		c = mp_cur_span(cmd->params);
-		json_object_set_new(op, "params", value_json(&c, how));
-		return op;
+		(void)jsonwriter_value(w, "params", &c);
+		return;
 	}
-	show_bytes(op, "key", b.p, b.len, how);
+	jsonwriter_bytes(w, "key", b, w->encoding);
 	n--;
 	if (put) {
 		if (mp_read_bytes(&c, &b) == 0)
-			show_bytes(op, "value", b.p, b.len, how);
+			jsonwriter_bytes(w, "value", b, w->encoding);
 		else
-			json_object_set_new(op, "value", value_json(&c, how));
+			(void)jsonwriter_value(w, "value", &c);
 		n--;
 	}
 	if (n > 0)
-		json_object_set_new(op, "options", value_json(&c, how));
-	return op;
+		(void)jsonwriter_value(w, "options", &c);
 }
 
-static json_t *
-peer_json(const struct record *r)
+static void
+write_peer(struct jsonwriter *w, const struct record *r)
 {
-	json_t *op =
-	    json_pack("{s:o,s:o,s:o}", "id", number_json(get_le64(r->payload)),
-		"boot", number_json(get_le64(r->payload + 8)), "uuid",
-		jsontext_hex(r->payload + 16, 16));
+	char uuid[33];
 
+	jsonwriter_u64(w, "id", get_le64(r->payload));
+	jsonwriter_u64(w, "boot", get_le64(r->payload + 8));
+	jsonwriter_string(w, "uuid", hex_encode(r->payload + 16, 16, uuid));
 	if (r->len < 56)
-		return op;
-	(void)json_object_set_new(
-	    op, "nonce", number_json(get_le64(r->payload + 32)));
-	(void)json_object_set_new(
-	    op, "acked_term", number_json(get_le64(r->payload + 40)));
-	(void)json_object_set_new(
-	    op, "acked", number_json(get_le64(r->payload + 48)));
-	return op;
+		return;
+	jsonwriter_u64(w, "nonce", get_le64(r->payload + 32));
+	jsonwriter_u64(w, "acked_term", get_le64(r->payload + 40));
+	jsonwriter_u64(w, "acked", get_le64(r->payload + 48));
 }
 
-static json_t *
-config_json(const struct record *r, enum show_encoding how)
+static void
+write_number(struct jsonwriter *w, const char *name, uint64_t n, bool is_null)
 {
+	if (is_null)
+		jsonwriter_null(w, name);
+	else
+		jsonwriter_u64(w, name, n);
+}
+
+/* Write the members of an operation, or nothing if its payload is invalid. */
+static void
+write_op(struct jsonwriter *w, const struct record *r)
+{
+	const uint64_t n = r->len >= 8 ? get_le64(r->payload) : 0;
 	struct mp_cur c = mp_cur(r->payload, r->len);
-
-	if (mp_scan(r->payload, r->len) < 0)
-		return NULL;
-	return json_pack("{s:o}", "config", value_json(&c, how));
-}
-
-json_t *
-show_op(const struct record *r, enum show_encoding how)
-{
 	struct command cmd;
-	json_t *op = NULL;
-	uint64_t n;
 
-	if (r->payload == NULL)
-		return json_null();
-	n = r->len >= 8 ? get_le64(r->payload) : 0;
 	switch (r->kind) {
-	case RECORD_NOOP:
-		op = json_object();
-		break;
 	case RECORD_COMMAND:
 		if (command_read(r, &cmd) == 0)
-			op = command_json(&cmd, how);
+			write_command(w, &cmd);
 		break;
 	case RECORD_CONFIG:
-		op = config_json(r, how);
+		if (mp_scan(r->payload, r->len) == 0)
+			(void)jsonwriter_value(w, "config", &c);
 		break;
 	case RECORD_STATE:
 		if (r->len == 8)
-			op = json_pack("{s:o}", "vote",
-			    n == 0 ? json_null() : number_json(n));
+			write_number(w, "vote", n, n == 0);
 		break;
 	case RECORD_COMMIT:
 		if (r->len >= 8)
-			op = json_pack("{s:o}", "commit", number_json(n));
+			jsonwriter_u64(w, "commit", n);
 		break;
 	case RECORD_START:
 	case RECORD_RESET:
 		if (r->len >= 8)
-			op = json_pack(
-			    "{s:o}", "prev", number_json(get_le64(r->payload)));
+			jsonwriter_u64(w, "prev", n);
 		break;
 	case RECORD_DAMAGE:
 		if (r->len == 8)
-			op = json_pack("{s:o}", "last_known",
-			    n == UINT64_MAX ? json_null() : number_json(n));
+			write_number(w, "last_known", n, n == UINT64_MAX);
 		break;
 	case RECORD_PEER:
 		if (r->len == 32 || r->len == 56)
-			op = peer_json(r);
+			write_peer(w, r);
 		break;
+	case RECORD_NOOP:
 	case RECORD_INVALID:
 		break;
 	}
-	if (op == NULL) {
-		op = json_object();
-		show_bytes(op, "payload", r->payload, r->len,
-		    how == SHOW_AUTO ? SHOW_BASE64 : how);
-	}
-	return op;
 }
 
-json_t *
-show_record(const struct wal_place *p, const struct record *r, json_t *time_ms,
-    enum show_encoding how)
+void
+show_op(struct jsonwriter *w, const struct record *r)
 {
-	return json_pack("{s:s,s:o,s:o,s:o,s:s,s:o,s:o,s:o,s:o,s:s,s:b,s:o}",
-	    "file", p->file, "offset", number_json(p->offset), "len",
-	    number_json(p->len), "group", number_json(r->group), "kind",
-	    show_kind(r), "index", number_json(r->index), "term",
-	    number_json(r->term), "stamp", number_json(r->stamp), "time_ms",
-	    time_ms, "checksum", p->checksum_ok ? "ok" : "bad", "hidden",
-	    p->hidden, "op", show_op(r, how));
+	size_t empty_len;
+
+	if (r->payload == NULL) {
+		jsonwriter_null(w, "op");
+		return;
+	}
+	jsonwriter_begin(w, "op");
+	empty_len = w->text.len;
+	write_op(w, r);
+	if (w->text.len == empty_len && r->kind != RECORD_NOOP)
+		jsonwriter_bytes(w, "payload", mp_span(r->payload, r->len),
+		    w->encoding == OUTPUT_AUTO ? OUTPUT_BASE64 : w->encoding);
+	jsonwriter_raw(w, "}");
+}
+
+void
+show_time(struct jsonwriter *w, uint64_t ms)
+{
+	write_number(w, "time_ms", ms, ms == 0 || ms >= JSON_INT_MAX);
+}
+
+void
+show_record(struct jsonwriter *w, const struct wal_place *p,
+    const struct record *r, uint64_t time_ms)
+{
+	jsonwriter_string(w, "file", p->file);
+	jsonwriter_u64(w, "offset", p->offset);
+	jsonwriter_u64(w, "len", p->len);
+	jsonwriter_u64(w, "group", r->group);
+	jsonwriter_string(w, "kind", show_kind(r));
+	jsonwriter_u64(w, "index", r->index);
+	jsonwriter_u64(w, "term", r->term);
+	jsonwriter_u64(w, "stamp", r->stamp);
+	show_time(w, time_ms);
+	jsonwriter_string(w, "checksum", p->checksum_ok ? "ok" : "bad");
+	jsonwriter_bool(w, "hidden", p->hidden);
+	show_op(w, r);
 }
 
 /* ---- one line ---------------------------------------------------------- */
@@ -388,18 +248,11 @@ line_add(struct line *l, const char *text, size_t len)
 static size_t
 printable_len(const uint8_t *p, size_t len)
 {
-	const size_t n = *p >= 0xf0 ? 4 : *p >= 0xe0 ? 3 : 2;
-	json_t *valid;
+	const size_t n = wire_utf8_len(p, len);
 
 	if (*p < 0x80)
 		return *p >= ' ' && *p < 127;
-	if (n > len || (*p == 0xc2 && p[1] < 0xa0))
-		return 0;
-	valid = json_stringn((const char *)p, n);
-	if (valid == NULL)
-		return 0;
-	json_decref(valid);
-	return n;
+	return n == 2 && *p == 0xc2 && p[1] < 0xa0 ? 0 : n;
 }
 
 /* Add as many whole characters as fit, and escape all other bytes. */
@@ -508,13 +361,11 @@ static void
 line_params(struct line *l, struct mp_span params)
 {
 	struct mp_cur c = mp_cur_span(params);
-	json_t *j = value_json(&c, SHOW_AUTO);
-	char *text = json_dumps(j, JSON_COMPACT);
+	struct jsonwriter w = {.is_verbatim = true};
 
-	if (text != NULL)
-		line_word(l, mp_span(text, strlen(text)));
-	free(text);
-	json_decref(j);
+	if (jsonwriter_value(&w, NULL, &c) == 0 && !w.text.failed)
+		line_word(l, mp_span(w.text.data, w.text.len));
+	mp_buf_release(&w.text);
 }
 
 static void

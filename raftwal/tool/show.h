@@ -4,18 +4,11 @@
 #ifndef RAFTWAL_TOOL_SHOW_H
 #define RAFTWAL_TOOL_SHOW_H
 
-#include <jansson.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/program/jsonwriter.h"
 #include "raftwal/log/wal.h"
-
-enum show_encoding {
-	SHOW_AUTO, /* UTF-8 unchanged, other bytes as base64 */
-	SHOW_BASE64,
-	SHOW_HEX,
-};
 
 /*
  * Return the name of the record's kind: "entry", "noop", "config", "state", ...
@@ -23,24 +16,15 @@ enum show_encoding {
 const char *show_kind(const struct record *);
 
 /*
- * Add bytes to a JSON object under `key`.  If the bytes are encoded, append
- * "_b64" or "_hex" to the key.  Return -1 if memory runs out.
+ * Write the member "op", which describes the operation of a record.  It is null
+ * if the record is damaged and only its copy in the batch's head is left.
  */
-int show_bytes(json_t *object, const char *key, const uint8_t *, size_t len,
-    enum show_encoding);
-/* Convert any MessagePack value to JSON.  mp_scan() must have checked it. */
-json_t *show_value(struct mp_cur *, enum show_encoding);
-/*
- * Describe the operation of a record.  Return JSON null if the record is
- * damaged and only its copy in the batch's head is left.
- */
-json_t *show_op(const struct record *, enum show_encoding);
-/*
- * Return the object that 'raftwal dump' prints for a record.  Take
- * ownership of `time_ms`.
- */
-json_t *show_record(const struct wal_place *, const struct record *,
-    json_t *time_ms, enum show_encoding);
+void show_op(struct jsonwriter *, const struct record *);
+/* Write the member "time_ms" for a result of record_clock_ms(). */
+void show_time(struct jsonwriter *, uint64_t ms);
+/* Write the members that 'raftwal dump' prints for a record. */
+void show_record(struct jsonwriter *, const struct wal_place *,
+    const struct record *, uint64_t time_ms);
 /* Describe the operation in one short line without control characters. */
 void show_op_line(const struct record *, char *buf, size_t size);
 /*

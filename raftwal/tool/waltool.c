@@ -181,12 +181,12 @@ default_output(void)
 }
 
 static int
-encoding_read(const char *text, enum show_encoding *out)
+encoding_read(const char *text, enum output_encoding *out)
 {
 	if (strcmp(text, "base64") == 0)
-		*out = SHOW_BASE64;
+		*out = OUTPUT_BASE64;
 	else if (strcmp(text, "hex") == 0)
-		*out = SHOW_HEX;
+		*out = OUTPUT_HEX;
 	else
 		return -EINVAL;
 	return 0;

@@ -41,7 +41,7 @@ struct tool {
 	struct disk disk, disk2; /* with the archive of a stream group */
 	struct disk files;	 /* `disk` without that archive */
 	enum output_format output;
-	enum show_encoding encoding;
+	enum output_encoding encoding;
 	struct record_table *table; /* NULL: records are printed one by one */
 	struct record_clock clock;
 	uint64_t from, to;
