@@ -589,6 +589,20 @@ sessions_have_outcome(const struct sessions *t, struct mp_span id, uint64_t seq)
 	return s != NULL && outcome_find(s, seq) != NULL;
 }
 
+enum wire_status
+sessions_check_success(const struct sessions *t, struct mp_span id,
+    uint64_t seq, struct wire_error *err)
+{
+	const struct session *s = session_find(t, id);
+	const struct outcome *o = s != NULL ? outcome_find(s, seq) : NULL;
+
+	if (o != NULL && o->status == WIRE_OK)
+		return WIRE_OK;
+	return kvargs_fail(err, WIRE_CONDITION,
+	    "number %llu of the session has not succeeded",
+	    (unsigned long long)seq);
+}
+
 typedef bool field_test_fn(struct mp_span key, struct mp_span value);
 
 static bool

@@ -185,6 +185,13 @@ sessions_apply(struct sessions *t, uint64_t now, const struct session_args *a,
 bool sessions_have_outcome(
     const struct sessions *, struct mp_span id, uint64_t seq);
 /*
+ * Return WIRE_OK if the table has this write's outcome, and that is no error.
+ * Otherwise, return WIRE_CONDITION.  The caller stores this refusal, so that no
+ * late copy is applied after the client has sent its write with a new number.
+ */
+enum wire_status sessions_check_success(const struct sessions *,
+    struct mp_span id, uint64_t seq, struct wire_error *);
+/*
  * Return how many more lasting sessions fit into the table.  Return UINT32_MAX
  * if the table already contains a session with this ID.
  */

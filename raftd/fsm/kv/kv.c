@@ -512,6 +512,9 @@ apply_write(void *ctx, struct session_result *out)
 	/* Do not store this refusal, so that the client can send the same write
 	 * with a new guard. */
 	out->is_unstored = st != WIRE_OK;
+	if (st == WIRE_OK && w->a->has.if_seq)
+		st = sessions_check_success(
+		    &w->f->sessions, w->a->session, w->a->if_seq, &out->err);
 	if (st == WIRE_OK)
 		st = apply_method(w->f, w->m, w->a, out->reply, &out->err);
 	out->is_unstored |= st == WIRE_NOT_APPLIED;

@@ -50,6 +50,7 @@ static const struct option {
     {0, "if_rev", FOR(KV_PUT, KV_DELETE, KV_INCR, KV_ACCESS), OPT_U64,
 	AT(if_rev)},
     {0, "if_value", FOR(KV_PUT), OPT_VALUE, AT(if_value)},
+    {17, "if_seq", FOR(KV_DELETE, KV_APPEND, KV_TXN), OPT_U64, AT(if_seq)},
     {0, "if_changed", FOR(KV_PUT), OPT_BOOL, AT(if_changed)},
     {0, "append", FOR(KV_PUT), OPT_BOOL, AT(append)},
     {0, "prev", FOR(KV_PUT, KV_DELETE, KV_WATCH), OPT_BOOL, AT(prev)},
@@ -610,9 +611,14 @@ check_job_options(
 enum wire_status
 kvargs_check_range(const struct kv_args *a, struct wire_error *err)
 {
-	if (a->has.limit && (a->limit == 0 || a->limit > WIRE_LIST_LIMIT_MAX))
+	const unsigned max =
+	    a->method == KV_LIST && a->keys_only && a->sort == KV_SORT_KEY
+		? KV_LIST_KEYS_MAX
+		: WIRE_LIST_LIMIT_MAX;
+
+	if (a->has.limit && (a->limit == 0 || a->limit > max))
 		return kvargs_fail(err, WIRE_USAGE,
-		    "option 'limit' must be from 1 to %u", WIRE_LIST_LIMIT_MAX);
+		    "option 'limit' must be from 1 to %u", max);
 	if (a->slice && a->count)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "options 'slice' and 'count' cannot be combined");
@@ -637,6 +643,9 @@ check_combinations(
 	    (a->has.session || a->has.seq || a->has.ack || a->has.since) &&
 	    check_session(a, err) != WIRE_OK)
 		return WIRE_USAGE;
+	if (a->has.if_seq && !a->has.session)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "option 'if_seq' requires option 'session'");
 	if (method == KV_DELETE && a->key_count > 1 &&
 	    (a->has.if_rev || a->prev))
 		return kvargs_fail(err, WIRE_USAGE,

@@ -68,7 +68,7 @@ enum kv_method {
 /* The options that a request contains with a value other than nil. */
 struct kv_given {
 	bool session, seq, ack, since, group, read, max_stale;
-	bool if_absent, if_rev, if_value, if_changed, append, prev;
+	bool if_absent, if_rev, if_value, if_changed, if_seq, append, prev;
 	bool from, to, after, limit, reverse, sort, rev, keys_only, count;
 	bool min_mod_rev, max_mod_rev, min_create_rev, max_create_rev, slice;
 	bool state, progress, prefix, stale, checkpoints, prev_optional, wait;
@@ -90,6 +90,8 @@ enum kv_sort {
 	KV_SORT_VALUE,
 };
 
+/* Largest `limit` of a list of keys only.  The result fits MP_OBJECTS_MAX. */
+#define KV_LIST_KEYS_MAX 4000
 #define KV_NO_STATUS UINT64_MAX /* the option `status` is missing */
 
 struct kv_args {
@@ -118,7 +120,7 @@ struct kv_args {
 	/* inclusive bounds for the method `list`; 0: no bound */
 	uint64_t min_mod_rev, max_mod_rev, min_create_rev, max_create_rev;
 	struct mp_span session; /* see session.h */
-	uint64_t seq, ack, since, offset, wait, progress;
+	uint64_t seq, ack, since, if_seq, offset, wait, progress;
 	uint64_t lease, ttl, if_token, slots, pid, order, changed, from_token;
 	struct mp_span if_lock, holder, host, read;
 	bool shared, queue, drain, override, final;

@@ -46,7 +46,7 @@ kvlist_put_record(const struct fsm *f, struct mp_buf *b, const struct record *r,
 #define PAGE_SCANS (4 * WIRE_LIST_LIMIT_MAX)
 
 struct page {
-	const struct record *record[WIRE_LIST_LIMIT_MAX];
+	const struct record *record[KV_LIST_KEYS_MAX];
 	uint32_t count;
 	bool more;
 	/* the last scanned record if the scan limit was reached, or NULL */

@@ -797,6 +797,13 @@ START_TEST(test_list_pages_with_after_and_limit)
 	p = key_params("", 1);
 	mp_put_kv_u64(p, "limit", WIRE_LIST_LIMIT_MAX + 1);
 	ck_assert_int_eq(kvhelp_query(&h, "list"), WIRE_USAGE);
+	for (uint64_t limit = 4000; limit <= 4001; limit++) {
+		p = key_params("", 2);
+		mp_put_kv_bool(p, "keys_only", true);
+		mp_put_kv_u64(p, "limit", limit);
+		ck_assert_int_eq(kvhelp_query(&h, "list"),
+		    limit == 4000 ? WIRE_OK : WIRE_USAGE);
+	}
 }
 END_TEST
 

@@ -476,6 +476,45 @@ START_TEST(test_image_excludes_later_session_changes)
 }
 END_TEST
 
+/* Append an entry to the topic "t" if the write `earlier` has succeeded. */
+static enum wire_status
+append_after(uint64_t seq, uint64_t ack, uint64_t earlier)
+{
+	mp_buf_reset(&h.params);
+	mp_put_array(&h.params, 3);
+	mp_put_str(&h.params, "t");
+	mp_put_array(&h.params, 1);
+	mp_put_str(&h.params, "v");
+	mp_put_map(&h.params, 4);
+	mp_put_kv_str(&h.params, "session", "s");
+	mp_put_kv_u64(&h.params, "seq", seq);
+	mp_put_kv_u64(&h.params, "ack", ack);
+	mp_put_kv_u64(&h.params, "if_seq", earlier);
+	return kvhelp_apply(&h, "append");
+}
+
+START_TEST(test_if_seq_requires_a_stored_success)
+{
+	ck_assert_int_eq(append_after(2, 1, 1), WIRE_USAGE); /* level 16 */
+	kvhelp_rules(&h, FSM_LEVEL_LAST, 0);
+	/* 2 overtakes 1.  It stays refused, and so does 3 after it. */
+	ck_assert_int_eq(append_after(2, 1, 1), WIRE_CONDITION);
+	assert_applied("s", 1, 1, NONE, "a");
+	ck_assert_int_eq(append_after(2, 1, 1), WIRE_CONDITION);
+	ck_assert_int_eq(append_after(3, 1, 2), WIRE_CONDITION);
+	ck_assert_int_eq(append_after(4, 1, 4), WIRE_CONDITION);
+	ck_assert_uint_eq(h.f->keys, 1);
+
+	ck_assert_int_eq(append_after(5, 1, 1), WIRE_OK);
+	ck_assert(!is_duplicate());
+	/* An acknowledged outcome is gone, but a retry does not need it. */
+	ck_assert_int_eq(append_after(6, 5, 1), WIRE_CONDITION);
+	ck_assert_int_eq(append_after(5, 5, 1), WIRE_OK);
+	ck_assert(is_duplicate());
+	ck_assert_uint_eq(h.f->keys, 2);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -484,6 +523,7 @@ main(void)
 
 	tcase_set_timeout(tc, 60);
 	tcase_add_checked_fixture(tc, setup, teardown);
+	tcase_add_test(tc, test_if_seq_requires_a_stored_success);
 	tcase_add_test(tc, test_repeated_request_returns_the_first_result);
 	tcase_add_test(tc, test_sessions_are_independent);
 	tcase_add_test(tc, test_repeated_request_returns_the_first_error);
