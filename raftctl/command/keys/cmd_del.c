@@ -9,6 +9,7 @@
 #include "raftctl/cli/many_calls.h"
 #include "raftctl/command/keys/commands.h"
 #include "raftctl/command/keys/list_pages.h"
+#include "raftctl/command/keys/write_in_parts.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftctl/lib/wire/registry.h"
@@ -54,10 +55,10 @@ struct del_args {
 	json_t *outcome; /* last response, for -j */
 };
 
-/* The keys of one delete request. */
-struct batch {
+/* The keys that wait for their deletion. */
+struct key_queue {
 	struct mp_buf keys; /* packed keys, one after the other */
-	uint32_t count;
+	struct write_round round;
 };
 
 static int
@@ -116,77 +117,129 @@ read_del_response(struct cli *cli, struct del_args *a, struct mp_span raw)
 	return -1;
 }
 
-/* Delete the keys of a batch, and empty the batch. */
-static int
-delete_batch(struct cli *cli, struct del_args *a, struct batch *b)
+/*
+ * Move *c past the keys of one request, and return their number.  Set *is_full
+ * if no further key would fit.
+ */
+static uint32_t
+choose_keys(const struct del_args *a, struct mp_cur *c, bool *is_full)
 {
-	bool prev = cli_wants_record(cli) && b->count == 1;
-	struct client_answer answer;
-	struct mp_buf params;
-	int status;
+	/* The servers apply only one request per --request-id, so send all keys
+	 * in one request.  check_del_args() has limited their number. */
+	size_t max = a->request_id != NULL ? SIZE_MAX : DELETE_BYTES_MAX;
+	const uint8_t *begin = c->p;
+	uint32_t count = 0;
 
-	if (b->count == 0)
-		return -1;
-	mp_buf_init(&params);
-	mp_put_array(&params, 2);
-	if (b->count > 1)
-		mp_put_array(&params, b->count);
-	mp_put_raw(&params, b->keys.data, b->keys.len);
-	cli_put_write_options(&params,
+	*is_full = false;
+	while (!*is_full && mp_skip(c) == 0)
+		*is_full =
+		    ++count == DELETE_KEYS_MAX || (size_t)(c->p - begin) >= max;
+	return count;
+}
+
+static void
+put_delete_params(const struct cli *cli, const struct del_args *a,
+    struct mp_buf *b, struct mp_span keys, uint32_t count)
+{
+	const bool prev = cli_wants_record(cli) && count == 1;
+
+	mp_put_array(b, 2);
+	if (count > 1)
+		mp_put_array(b, count);
+	mp_put_raw(b, keys.p, keys.len);
+	cli_put_write_options(b,
 	    (uint32_t)prev + a->has_rev +
 		(a->if_lock.name != NULL ? CLI_IF_LOCK_PAIRS : 0),
 	    a->request_id);
-	cli_put_if_lock(&params, &a->if_lock);
+	cli_put_if_lock(b, &a->if_lock);
 	if (prev)
-		mp_put_kv_bool(&params, "prev", true);
+		mp_put_kv_bool(b, "prev", true);
 	if (a->has_rev)
-		mp_put_kv_u64(&params, "if_rev", a->if_rev);
-	params.failed = params.failed || b->keys.failed;
+		mp_put_kv_u64(b, "if_rev", a->if_rev);
+}
+
+/* Send a round, and set *answered to the number of its finished requests. */
+static int
+send_deletes(struct cli *cli, struct del_args *a, struct write_round *r,
+    unsigned *answered)
+{
+	struct round_write *w = r->write;
+	int status = -1;
+
+	*answered = 1;
 	cli_restart_timeout(cli);
-	if (cli_write(cli, "delete", &params, a->request_id, &answer) ==
-	    WIRE_OK)
-		status = read_del_response(
-		    cli, a, mp_span(answer.result.data, answer.result.len));
-	else
-		status = wire_status_info(answer.status)->exit;
-	mp_buf_release(&params);
-	mp_buf_release(&answer.result);
-	mp_buf_reset(&b->keys);
-	b->count = 0;
+	if (a->request_id == NULL)
+		*answered = round_send(cli, r);
+	else if (cli_write(cli, w->method, &w->params, a->request_id,
+		     &w->answer) != WIRE_OK)
+		return wire_status_info(w->answer.status)->exit;
+	for (; w < r->write + *answered && status < 0; w++)
+		status = w->answer.status != WIRE_OK
+			     ? cli_error(cli, &w->answer.error)
+			     : read_del_response(cli, a,
+				   mp_span(w->answer.result.data,
+				       w->answer.result.len));
 	return status;
 }
 
+/* Delete the queued keys.  Unless is_last, keep those that fill no request. */
 static int
-add_to_batch(
-    struct cli *cli, struct del_args *a, struct batch *b, struct mp_span key)
+delete_queued(
+    struct cli *cli, struct del_args *a, struct key_queue *q, bool is_last)
+{
+	struct mp_cur rest = mp_cur(q->keys.data, q->keys.len);
+	struct mp_cur after[ROUND_WRITES_MAX];
+	int status = -1;
+
+	if (q->keys.failed)
+		return cli_fail(cli, WIRE_BUG, "out of memory");
+	while (status < 0) {
+		struct mp_cur from = rest, to = rest;
+		unsigned answered;
+		uint32_t count;
+		bool is_full;
+
+		while ((count = choose_keys(a, &to, &is_full)) > 0 &&
+		       (is_full || is_last) &&
+		       round_has_room(&q->round, (size_t)(to.p - from.p))) {
+			after[q->round.count] = to;
+			put_delete_params(cli, a,
+			    round_add(&q->round, "delete"),
+			    mp_span(from.p, (size_t)(to.p - from.p)), count);
+			from = to;
+		}
+		if (q->round.count == 0)
+			break;
+		status = send_deletes(cli, a, &q->round, &answered);
+		round_clear(&q->round);
+		rest = after[answered - 1];
+	}
+	q->keys.len = (size_t)(rest.end - rest.p);
+	if (q->keys.len > 0)
+		memmove(q->keys.data, rest.p, q->keys.len);
+	return status;
+}
+
+static void
+queue_key(struct key_queue *q, struct mp_span key)
 {
 	if (registry_is_auth(key)) /* see raftd/fsm/kv/reserved.h */
-		mp_put_str(&b->keys, REGISTRY_AUTH);
+		mp_put_str(&q->keys, REGISTRY_AUTH);
 	else
-		mp_put_bin(&b->keys, key.p, key.len);
-	b->count++;
-	/* The servers apply only one request per --request-id, so send all keys
-	 * in one request.  check_del_args() has limited their number. */
-	if (a->request_id != NULL)
-		return -1;
-	if (b->count < DELETE_KEYS_MAX && b->keys.len < DELETE_BYTES_MAX)
-		return -1;
-	return delete_batch(cli, a, b);
+		mp_put_bin(&q->keys, key.p, key.len);
 }
 
 /* Delete the keys that the user has named. */
 static int
 delete_keys(struct cli *cli, struct del_args *a, int count, char **keys)
 {
-	struct batch b = {0};
-	int status = -1;
+	struct key_queue q = {};
+	int status;
 
-	for (int i = 0; i < count && status < 0; i++)
-		status =
-		    add_to_batch(cli, a, &b, mp_span(keys[i], strlen(keys[i])));
-	if (status < 0)
-		status = delete_batch(cli, a, &b);
-	mp_buf_release(&b.keys);
+	for (int i = 0; i < count; i++)
+		queue_key(&q, mp_span(keys[i], strlen(keys[i])));
+	status = delete_queued(cli, a, &q, true);
+	mp_buf_release(&q.keys);
 	return status;
 }
 
@@ -197,13 +250,13 @@ delete_keys(struct cli *cli, struct del_args *a, int count, char **keys)
 static int
 delete_matching(struct cli *cli, struct del_args *a, struct pages *p)
 {
-	struct batch b = {0};
+	struct key_queue q = {};
 	struct mp_cur records;
 	struct mp_span raw, key;
 	uint32_t count = 0;
 	int status = -1, any;
 
-	p->keys_only = true;
+	p->keys_only = p->may_grow = true;
 	p->follows_compaction = true;
 	meter_begin_count("del", "keys", 0);
 	while (p->more && status < 0) {
@@ -213,14 +266,14 @@ delete_matching(struct cli *cli, struct del_args *a, struct pages *p)
 			if (any < 0)
 				status = pages_fail(cli);
 			else if (any > 0)
-				status = add_to_batch(cli, a, &b, key);
+				queue_key(&q, key);
 		}
+		if (status < 0)
+			status = delete_queued(cli, a, &q, !p->more);
 	}
 	if (status < 0)
-		status = delete_batch(cli, a, &b);
-	if (status < 0)
 		meter_end();
-	mp_buf_release(&b.keys);
+	mp_buf_release(&q.keys);
 	return status;
 }
 

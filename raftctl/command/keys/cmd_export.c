@@ -100,7 +100,7 @@ static int
 export_record(
     struct cli *cli, struct export *x, struct mp_span raw, struct mp_span key)
 {
-	uint64_t lease = lease_times_wanted(raw);
+	uint64_t lease = x->leases.tree != NULL ? lease_times_wanted(raw) : 0;
 	struct mp_cur c = mp_cur_span(raw);
 	int64_t ms = -1;
 	const int status =

@@ -104,7 +104,7 @@ queue_key_cb(struct input_key *k, json_t *object, void *ctx)
 	struct import *im = ctx;
 
 	(void)object;
-	if (accept_key(im, k))
+	if (im->status < 0 && accept_key(im, k))
 		im->status = import_queue_add(im->cli, &im->queue, k);
 	return im->status < 0 ? 0 : -ECANCELED;
 }
@@ -131,6 +131,9 @@ import_keys(struct cli *cli, struct import *im)
 	const int error = key_reader_run(&im->reader, &et);
 	int status = im->status, last;
 
+	/* An error in a full batch comes before one in the later input. */
+	if (status < 0 && (error < 0 || im->reserved > 0))
+		status = import_queue_store_full(cli, &im->queue);
 	if (status < 0 && error < 0)
 		status = fail_input(cli, im, error, et.text);
 	else if (status < 0 && im->reserved > 0)
@@ -253,8 +256,12 @@ static ssize_t
 read_input_cb(void *buf, size_t len, void *ctx)
 {
 	struct import *im = ctx;
-	ssize_t n = jsonreader_from_fd(buf, len, &im->fd);
+	ssize_t n;
 
+	im->status = import_queue_await_input(im->cli, &im->queue, im->fd);
+	if (im->status >= 0)
+		return -ECANCELED;
+	n = jsonreader_from_fd(buf, len, &im->fd);
 	im->has_input |= n > 0;
 	if (n > 0)
 		meter_add((uint64_t)n);

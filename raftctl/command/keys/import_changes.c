@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "raftctl/command/keys/write_in_parts.h"
 #include "raftctl/lib/program/progress_meter.h"
 
 static const char *const action_names[] = {[IMPORT_ADD] = "add",
@@ -123,21 +122,21 @@ may_only_read(struct cli *cli)
 	return a.status == WIRE_DENIED;
 }
 
-enum wire_status
-import_send_txn(struct cli *cli, struct import_changes *c,
-    const struct mp_buf *params, uint32_t count, struct client_answer *a)
+unsigned
+import_send_round(
+    struct cli *cli, struct import_changes *c, struct write_round *r)
 {
 	if (!c->is_reader) {
-		if (write_records(cli, "txn", params, count, a) !=
-			WIRE_DENIED ||
+		const unsigned n = round_send(cli, r);
+
+		if (r->write[n - 1].answer.status != WIRE_DENIED ||
 		    !c->dry_run || !may_only_read(cli))
-			return a->status;
-		mp_buf_release(&a->result);
+			return n;
 		c->is_reader = true;
 		meter_hide();
 		fprintf(stderr, "raftctl: you have no right to write, so the "
 				"server's limits are not checked\n");
 	}
-	*a = (struct client_answer){.status = WIRE_OK};
-	return WIRE_OK;
+	r->write[0].answer.status = WIRE_OK;
+	return 1;
 }

@@ -6,6 +6,7 @@
 #define RAFTCTL_COMMAND_KEYS_IMPORT_CHANGES_H
 
 #include "raftctl/cli/cli.h"
+#include "raftctl/command/keys/write_in_parts.h"
 
 enum import_action { IMPORT_ADD, IMPORT_CHANGE, IMPORT_DELETE, IMPORT_KEEP };
 
@@ -32,10 +33,10 @@ void import_changes_end(struct import_changes *);
 void import_begin_txn(const struct import_changes *, struct mp_buf *,
     struct mp_span key, uint32_t count);
 /*
- * Send such a transaction like write_records().  A dry run of a client that may
- * only read succeeds with a warning and an empty result.
+ * Send a round of such transactions like round_send().  A dry run of a client
+ * that may only read succeeds with a warning and empty results.
  */
-enum wire_status import_send_txn(struct cli *, struct import_changes *,
-    const struct mp_buf *, uint32_t count, struct client_answer *);
+unsigned import_send_round(
+    struct cli *, struct import_changes *, struct write_round *);
 
 #endif

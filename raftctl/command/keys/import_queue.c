@@ -3,25 +3,21 @@
  */
 #include "raftctl/command/keys/import_queue.h"
 
+#include <poll.h>
 #include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/jsontext.h"
 
-#define BATCH_BYTES ((size_t)256 * 1024) /* send a batch at this size */
+#define BATCH_BYTES ((size_t)256 * 1024) /* a batch is full at this size */
 #define OPERATION_OVERHEAD 48 /* bytes of a put, apart from its data */
 #define READS_GROWTH 8	      /* factor between the first rounds of reads */
-/*
- * A batch costs two round trips, so it grows on a link that is long but not
- * narrow.  A server with the default limits accepts the largest size.
- */
-#define DOUBLINGS_MAX 2
-#define LONG_TRIP_MS 20
-#define BATCHES_PER_LIMIT 8 /* only a batch this quick may double */
-#define LEASE_KEYS_MAX 4096 /* the limit of the servers */
+#define INPUT_WAIT_MS 100     /* how long a full batch waits for further ones */
+#define LEASE_KEYS_MAX 4096   /* the limit of the servers */
 
 static size_t
 item_len(const struct import_item *item)
@@ -29,17 +25,11 @@ item_len(const struct import_item *item)
 	return item->in.key.len + item->in.value.len + OPERATION_OVERHEAD;
 }
 
-static size_t
-batch_bytes(const struct import_queue *q)
-{
-	return BATCH_BYTES << q->doublings;
-}
-
 /* Return the size of a batch, or less if the server accepts less. */
 static size_t
 batch_bytes_max(const struct import_queue *q)
 {
-	return q->refused_bytes != 0 ? q->refused_bytes / 2 : batch_bytes(q);
+	return q->refused_bytes != 0 ? q->refused_bytes / 2 : BATCH_BYTES;
 }
 
 /* ---- leases ------------------------------------------------------------ */
@@ -105,6 +95,8 @@ import_queue_release(struct import_queue *q)
 {
 	tdestroy(q->leases, free);
 	q->leases = NULL;
+	free(q->item);
+	q->item = NULL;
 }
 
 /* ---- comparing --------------------------------------------------------- */
@@ -149,30 +141,40 @@ compare_result(struct import_item *item, struct mp_span result)
 }
 
 static void
-set_error(struct import_queue *q, enum wire_status status, const char *text)
+fail_read(struct import_queue *q, const struct wire_error *e)
 {
-	q->error = (struct wire_error){.status = status};
-	(void)snprintf(q->error.message, sizeof(q->error.message), "%s", text);
+	if (q->reads.error.status == WIRE_OK)
+		q->reads.error = *e;
 }
 
 static void
 record_cb(const struct client_reply *reply, void *ctx)
 {
+	static const struct wire_error malformed = {
+	    .status = WIRE_PROTOCOL_ERROR,
+	    .message = "malformed response to 'get'"};
 	struct import_item *item = ctx;
 	struct import_queue *q = item->queue;
 
-	if (q->error.status != WIRE_OK)
-		return;
-	if (reply->status != WIRE_OK)
-		q->error = *reply->error;
-	else if (!compare_result(item, reply->result))
-		set_error(
-		    q, WIRE_PROTOCOL_ERROR, "malformed response to 'get'");
+	item->is_compared =
+	    reply->status == WIRE_OK && compare_result(item, reply->result);
+	if (!item->is_compared)
+		fail_read(
+		    q, reply->status != WIRE_OK ? reply->error : &malformed);
+	q->reads.bytes += item->old_len;
+	q->reads.longest = MAX(q->reads.longest, item->old_len);
+	q->reads.open--;
+	q->reads.has_ended |=
+	    q->reads.open == 0 ||
+	    (q->reads.is_large && (!item->is_compared || reply->attempts > 1 ||
+				      q->reads.bytes > 2 * ROUND_BYTES_MAX));
 }
 
 static void
 begin_read(struct cli *cli, struct import_item *item)
 {
+	static const struct wire_error no_memory = {
+	    .status = WIRE_BUG, .message = "out of memory"};
 	struct mp_buf b;
 
 	mp_buf_init(&b);
@@ -184,48 +186,96 @@ begin_read(struct cli *cli, struct import_item *item)
 	    client_call(client_sync_client(cli->sync), "get",
 		mp_span(b.data, b.len), CLIENT_READ | CLIENT_FOR_WRITE,
 		cli_left_ms(cli), record_cb, item) < 0)
-		set_error(item->queue, WIRE_BUG, "out of memory");
+		fail_read(item->queue, &no_memory);
+	else
+		item->queue->reads.open++;
 	mp_buf_release(&b);
 }
 
-/*
- * Read some keys at the same time, and choose the size of the next round.  The
- * stored values can be much longer than the new ones, and a server disconnects
- * a client that has too much unread output.  Return the index of the next item.
- */
-static unsigned
-read_round(struct cli *cli, struct import_queue *q, unsigned from)
+static bool
+needs_read(const struct import_item *item)
 {
-	size_t longest = 1, count = q->round_keys > 0 ? q->round_keys : 1;
-	unsigned to;
-
-	cli_restart_timeout(cli);
-	for (to = from; to < q->count && to - from < count; to++)
-		if (!q->item[to].is_replaced)
-			begin_read(cli, &q->item[to]);
-	client_sync_finish(cli->sync);
-	for (unsigned i = from; i < to; i++)
-		if (q->item[i].old_len > longest)
-			longest = q->item[i].old_len;
-	count *= READS_GROWTH;
-	q->round_keys =
-	    count < batch_bytes(q) / longest ? count : batch_bytes(q) / longest;
-	return to;
+	return !item->is_replaced && !item->is_compared;
 }
 
-/* Read the queued keys, and choose their actions. */
-static int
-compare_items(struct cli *cli, struct import_queue *q)
+/* Choose the size of the next round.  Only a quick one can exceed a batch. */
+static void
+size_reads(const struct cli *cli, struct import_queue *q, size_t count,
+    uint64_t begun_ms)
+{
+	const size_t before = MAX(q->reads.keys_max, 1);
+	const size_t longest = MAX(q->reads.longest, 1);
+	const size_t small = MIN(MIN(before * READS_GROWTH, IMPORT_BATCH_KEYS),
+	    BATCH_BYTES / longest);
+	const size_t large = round_next_size(cli, before, count, begun_ms);
+
+	q->reads.keys_max =
+	    MAX(small, MIN(large, ROUND_BYTES_MAX / 2 / longest));
+}
+
+/*
+ * Read some keys at the same time.  The stored values can be much longer than
+ * the previous ones, and a server disconnects a client that has too much unread
+ * output.  A round with more keys than a batch therefore ends at the first sign
+ * of trouble, and small rounds read the rest.
+ */
+static void
+read_round(struct cli *cli, struct import_queue *q, unsigned from, unsigned end)
+{
+	const uint64_t begun_ms = mono_ms();
+	size_t count;
+
+	q->reads = (typeof(q->reads)){.keys_max = q->reads.keys_max};
+	for (; from < end && q->reads.open < MAX(q->reads.keys_max, 1); from++)
+		if (needs_read(&q->item[from]))
+			begin_read(cli, &q->item[from]);
+	count = q->reads.open;
+	q->reads.is_large = count > IMPORT_BATCH_KEYS;
+	if (count > 0)
+		client_sync_await(cli->sync, &q->reads.has_ended,
+		    q->reads.is_large ? cli_left_ms(cli) / 2 : UINT32_MAX);
+	client_sync_expire(cli->sync);
+	if (q->reads.error.status == WIRE_OK) {
+		size_reads(cli, q, count, begun_ms);
+	} else if (q->reads.is_large) {
+		q->reads.error.status = WIRE_OK;
+		q->reads.keys_max = 0;
+	}
+}
+
+/*
+ * Read the keys before `end`, and choose their actions.  After an error, store
+ * it in q->reads.error.  Return the number of items that can be written.
+ */
+static unsigned
+compare_items(struct cli *cli, struct import_queue *q, unsigned end)
 {
 	struct client_answer a;
+	unsigned i = 0;
 
 	cli_restart_timeout(cli);
+	q->reads.error.status = WIRE_OK;
 	if (cli_connect(cli, &a) != WIRE_OK)
-		return cli_error(cli, &a.error);
-	q->error.status = WIRE_OK;
-	for (unsigned i = 0; i < q->count && q->error.status == WIRE_OK;)
-		i = read_round(cli, q, i);
-	return q->error.status == WIRE_OK ? -1 : cli_error(cli, &q->error);
+		fail_read(q, &a.error);
+	while (i < end) {
+		if (!needs_read(&q->item[i]))
+			i++;
+		else if (q->reads.error.status != WIRE_OK)
+			break;
+		else
+			read_round(cli, q, i, end);
+		/* The time limit applies to each step forward. */
+		if (i < end && q->item[i].is_compared)
+			cli_restart_timeout(cli);
+	}
+	if (i == end)
+		return end;
+	/* During an outage, a write would only wait again. */
+	if (wire_status_info(q->reads.error.status)->retry)
+		return 0;
+	while (!q->item[i].begins_batch)
+		i--;
+	return i;
 }
 
 /* ---- writing ----------------------------------------------------------- */
@@ -233,9 +283,10 @@ compare_items(struct cli *cli, struct import_queue *q)
 /* Items that one request covers. */
 struct part {
 	unsigned from, to;
-	unsigned writes; /* items that need a write */
-	size_t len;	 /* of these writes */
-	bool is_put;	 /* the only write is sent without a transaction */
+	unsigned writes;    /* items that need a write */
+	size_t len;	    /* of these writes */
+	size_t checked_len; /* see put_dummy_value() */
+	bool is_put;	    /* the only write is sent without a transaction */
 };
 
 static bool
@@ -244,60 +295,72 @@ needs_write(const struct import_item *item)
 	return !item->is_replaced && item->action != IMPORT_KEEP;
 }
 
-/* Return true if the next item joins a lease that the part will create. */
+/* Return true if item `at` joins a lease that an item since `from` creates. */
 static bool
-awaits_lease(const struct import_queue *q, const struct part *p)
+awaits_lease(const struct import_queue *q, unsigned from, unsigned at)
 {
-	const struct import_item *next = &q->item[p->to];
+	const struct import_item *item = &q->item[at];
 
-	if (q->changes->dry_run || next->in.lease == 0 ||
-	    find_lease(q, next) != NULL)
+	if (q->changes->dry_run || item->in.lease == 0 ||
+	    find_lease(q, item) != NULL)
 		return false;
-	for (unsigned i = p->from; i < p->to; i++)
-		if (needs_write(&q->item[i]) &&
-		    q->item[i].in.lease == next->in.lease)
+	for (unsigned i = from; i < at; i++)
+		if (q->item[i].in.lease == item->in.lease &&
+		    needs_write(&q->item[i]))
 			return true;
 	return false;
 }
 
 /*
- * Return true if the item's lease is too full for a transaction.  The servers
- * assume that each transaction adds the largest number of keys.
+ * Return true if the item's lease is too full for a transaction, once it has
+ * `more` further keys.  The servers assume that each transaction adds the
+ * largest number of keys.
  */
 static bool
-needs_own_put(const struct import_queue *q, const struct import_item *item)
+needs_own_put(
+    const struct import_queue *q, const struct import_item *item, unsigned more)
 {
 	const struct copied_lease *l = find_lease(q, item);
 
-	return l != NULL && l->keys + IMPORT_BATCH_KEYS > LEASE_KEYS_MAX;
+	return l != NULL && l->keys + more + IMPORT_BATCH_KEYS > LEASE_KEYS_MAX;
 }
 
-/*
- * Choose a part that begins with a write, or one item that needs no write.  The
- * part ends before `end`.
- */
+/* Choose a part that begins with the write `from`, and ends before `end`. */
 static struct part
 choose_part(const struct import_queue *q, unsigned from, unsigned end)
 {
-	struct part p = {.from = from, .to = from + 1};
+	struct part p = {.from = from};
 
-	if (!needs_write(&q->item[from]))
-		return p;
 	for (p.to = from; p.to < end; p.to++) {
 		const struct import_item *item = &q->item[p.to];
 
+		if (p.writes > 0 && item->begins_batch)
+			break;
 		if (!needs_write(item))
 			continue;
 		if (p.writes > 0 &&
-		    (p.is_put || needs_own_put(q, item) ||
+		    (p.is_put || needs_own_put(q, item, 0) ||
 			p.len + item_len(item) > batch_bytes_max(q) ||
-			awaits_lease(q, &p)))
+			awaits_lease(q, from, p.to)))
 			break;
-		p.is_put = needs_own_put(q, item);
+		p.is_put = needs_own_put(q, item, 0);
 		p.writes++;
 		p.len += item_len(item);
 	}
 	return p;
+}
+
+/* Return true if the writes from `from` up to a part can change its leases. */
+static bool
+awaits_results(
+    const struct import_queue *q, unsigned from, const struct part *p)
+{
+	for (unsigned i = p->from; from < p->from && i < p->to; i++)
+		if (needs_write(&q->item[i]) &&
+		    (awaits_lease(q, from, i) ||
+			needs_own_put(q, &q->item[i], p->from - from)))
+			return true;
+	return false;
 }
 
 /*
@@ -368,58 +431,28 @@ read_leases(
 	}
 }
 
-static enum wire_status
-send_put(struct cli *cli, const struct import_queue *q,
-    const struct import_item *item, struct mp_buf *b, struct client_answer *a)
+static void
+add_put(struct import_queue *q, const struct import_item *item)
 {
+	struct mp_buf *b = round_add(&q->round, "put");
+
 	mp_put_array(b, 3);
 	mp_put_bin(b, item->in.key.p, item->in.key.len);
 	mp_put_bin(b, item->in.value.p, item->in.value.len);
 	mp_put_map(b, 1);
 	mp_put_kv_u64(b, "lease", find_lease(q, item)->copy);
-	return cli_try_call(cli, "put", b, CLIENT_SESSION, UINT32_MAX, a);
 }
 
-static enum wire_status
-send_txn(struct cli *cli, struct import_queue *q, const struct part *p,
-    struct mp_buf *b, struct client_answer *a)
+static void
+add_txn(struct import_queue *q, const struct part *p, size_t *checked_len)
 {
-	size_t checked_len = q->dry.value_len;
+	struct mp_buf *b = round_add(&q->round, "txn");
 
 	import_begin_txn(q->changes, b, q->item[p->from].in.key, p->writes);
 	for (unsigned i = p->from; i < p->to; i++)
 		if (needs_write(&q->item[i]))
-			put_operation(q, b, &q->item[i], &checked_len);
+			put_operation(q, b, &q->item[i], checked_len);
 	mp_put_map(b, 0);
-	if (import_send_txn(cli, q->changes, b, p->writes, a) == WIRE_OK)
-		q->dry.value_len = checked_len;
-	return a->status;
-}
-
-/* Send the writes.  After an error, store it in q->error. */
-static enum wire_status
-write_part(struct cli *cli, struct import_queue *q, const struct part *p)
-{
-	struct client_answer a;
-	struct mp_buf b;
-	struct mp_cur c;
-	struct mp_map m;
-
-	mp_buf_init(&b);
-	cli_restart_timeout(cli);
-	if ((p->is_put ? send_put(cli, q, &q->item[p->from], &b, &a)
-		       : send_txn(cli, q, p, &b, &a)) == WIRE_OK) {
-		c = mp_cur(a.result.data, a.result.len);
-		if (mp_read_mapping(&c, &m) == 0) {
-			(void)mp_get_u64(&m, "rev", &q->rev);
-			read_leases(q, p, &m);
-		}
-	} else {
-		q->error = a.error;
-	}
-	mp_buf_release(&b);
-	mp_buf_release(&a.result);
-	return a.status;
 }
 
 /*
@@ -457,127 +490,257 @@ check_room(struct cli *cli, struct import_queue *q, const struct part *p)
 }
 
 static int
-fail_write(struct cli *cli, struct import_queue *q, const struct part *p)
+fail_write(struct cli *cli, const struct import_queue *q, const struct part *p,
+    const struct wire_error *e)
 {
 	const struct import_item *item = &q->item[p->from];
 	char key[INPUT_KEY_NAME_MAX];
 
-	if (q->error.status != WIRE_TOO_LARGE)
-		return cli_error(cli, &q->error);
+	if (e->status != WIRE_TOO_LARGE)
+		return cli_error(cli, e);
 	/* Name the key, because all keys from etcdctl are on one line. */
 	return cli_fail(cli, WIRE_TOO_LARGE,
 	    "'%.100s' line %llu: %.120s: key '%s'; see the servers' "
 	    "--value-max and --key-max",
-	    q->name, (unsigned long long)item->in.line, q->error.message,
+	    q->name, (unsigned long long)item->in.line, e->message,
 	    input_key_name(&item->in, key));
 }
 
-/* Write the items that differ.  Set *done to the number of finished items. */
-static int
-write_items(struct cli *cli, struct import_queue *q, unsigned *done)
+/* The progress of write_items(). */
+struct writing {
+	unsigned done, end;   /* finished items, and all items */
+	unsigned singles_end; /* items before this one are sent singly */
+	struct part part[ROUND_WRITES_MAX]; /* of the round */
+};
+
+static void
+fill_round(struct import_queue *q, struct writing *w)
 {
-	unsigned singles_end = 0; /* items before this one are sent singly */
+	size_t checked_len = q->dry.value_len;
+	struct part p = {.to = w->done};
+
+	for (unsigned from = p.to; from < w->end; from = MAX(from + 1, p.to)) {
+		if (!needs_write(&q->item[from]))
+			continue;
+		p = choose_part(
+		    q, from, from < w->singles_end ? from + 1 : w->end);
+		if (!round_has_room(&q->round, p.len) ||
+		    (q->round.count > 0 &&
+			awaits_results(q, w->part[0].from, &p)))
+			break;
+		if (p.is_put)
+			add_put(q, &q->item[from]);
+		else
+			add_txn(q, &p, &checked_len);
+		p.checked_len = checked_len;
+		w->part[q->round.count - 1] = p;
+	}
+}
+
+static void
+finish_items(
+    struct cli *cli, struct import_queue *q, struct writing *w, unsigned to)
+{
+	for (; w->done < to; w->done++)
+		if (!q->item[w->done].is_replaced)
+			import_changes_add(cli, q->changes,
+			    q->item[w->done].action, q->item[w->done].in.key);
+}
+
+/* Finish the items of a part, or prepare another attempt, or fail. */
+static int
+read_answer(struct cli *cli, struct import_queue *q, struct writing *w,
+    const struct part *p, const struct client_answer *a)
+{
+	struct mp_cur c = mp_cur(a->result.data, a->result.len);
+	struct mp_map m;
 	int status = -1;
 
-	while (*done < q->count && status < 0) {
-		const struct part p = choose_part(
-		    q, *done, *done < singles_end ? *done + 1 : q->count);
-		enum wire_status st =
-		    p.writes > 0 ? write_part(cli, q, &p) : WIRE_OK;
+	finish_items(cli, q, w, p->from);
+	/* The server has stored nothing.  Retry with smaller transactions: the
+	 * limit depends on its --value-max. */
+	if (a->status == WIRE_TOO_LARGE && p->writes > 1) {
+		q->refused_bytes = p->len;
+		return -1;
+	}
+	/* A new lease has already ended.  Find it, and replace it. */
+	if (a->status == WIRE_ABSENT && p->writes > 1) {
+		w->singles_end = p->to;
+		return -1;
+	}
+	if (a->status == WIRE_ABSENT && forget_lease(q, &q->item[p->from]))
+		return -1;
+	if (a->status != WIRE_OK)
+		return fail_write(cli, q, p, &a->error);
+	q->dry.value_len = p->checked_len;
+	if (mp_read_mapping(&c, &m) == 0) {
+		(void)mp_get_u64(&m, "rev", &q->rev);
+		read_leases(q, p, &m);
+	}
+	if (q->changes->dry_run && !q->changes->is_reader)
+		status = check_room(cli, q, p);
+	if (status < 0)
+		finish_items(cli, q, w, p->to);
+	return status;
+}
 
-		/* The server has stored nothing.  Retry with smaller
-		 * transactions: the limit depends on its --value-max. */
-		if (st == WIRE_TOO_LARGE && p.writes > 1) {
-			q->refused_bytes = p.len;
-			continue;
+/* Write the items that differ. */
+static int
+write_items(struct cli *cli, struct import_queue *q, struct writing *w)
+{
+	int status = -1;
+
+	while (w->done < w->end && status < 0) {
+		unsigned answered;
+
+		fill_round(q, w);
+		if (q->round.count == 0) {
+			finish_items(cli, q, w, w->end);
+			break;
 		}
-		/* A new lease has already ended.  Find it, and replace it. */
-		if (st == WIRE_ABSENT && p.writes > 1) {
-			singles_end = p.to;
-			continue;
-		}
-		if (st == WIRE_ABSENT && forget_lease(q, &q->item[p.from]))
-			continue;
-		if (st != WIRE_OK)
-			status = fail_write(cli, q, &p);
-		else if (q->changes->dry_run && !q->changes->is_reader &&
-			 p.writes > 0)
-			status = check_room(cli, q, &p);
-		for (; status < 0 && *done < p.to; ++*done)
-			if (!q->item[*done].is_replaced)
-				import_changes_add(cli, q->changes,
-				    q->item[*done].action,
-				    q->item[*done].in.key);
+		cli_restart_timeout(cli);
+		answered = import_send_round(cli, q->changes, &q->round);
+		for (unsigned i = 0; i < answered && status < 0; i++)
+			status = read_answer(
+			    cli, q, w, &w->part[i], &q->round.write[i].answer);
+		round_clear(&q->round);
 	}
 	return status;
 }
 
-static bool
-may_double(const struct cli *cli, const struct import_queue *q,
-    uint64_t read_ms, uint64_t total_ms)
+/* ---- the queue --------------------------------------------------------- */
+
+static int
+compare_keys(const void *left, const void *right)
 {
-	return q->doublings < DOUBLINGS_MAX && q->bytes > batch_bytes(q) / 2 &&
-	       read_ms >= LONG_TRIP_MS &&
-	       total_ms < cli->timeout_ms / BATCHES_PER_LIMIT;
+	const struct import_item *a = left, *b = right;
+
+	return mp_span_compare(a->in.key, b->in.key);
+}
+
+static void
+keep_item_cb(void *item)
+{
+	(void)item;
+}
+
+/* Make an item the newest one with its key.  Return false without memory. */
+static bool
+index_item(struct import_queue *q, struct import_item *item)
+{
+	struct import_item **node = tsearch(item, &q->by_key, compare_keys);
+
+	if (node != NULL)
+		*node = item;
+	return node != NULL;
+}
+
+/* Remove the full batches, or all items.  Return false without memory. */
+static bool
+remove_items(struct import_queue *q, unsigned count)
+{
+	bool ok = true;
+
+	tdestroy(q->by_key, keep_item_cb);
+	q->by_key = NULL;
+	for (unsigned i = 0; i < count; i++)
+		mp_buf_release(&q->item[i].in.data);
+	q->count -= count;
+	memmove(q->item, q->item + count, q->count * sizeof(*q->item));
+	q->full = 0;
+	q->bytes = q->batch_bytes = q->count > 0 ? q->batch_bytes : 0;
+	for (unsigned i = 0; i < q->count && ok; i++)
+		ok = index_item(q, &q->item[i]);
+	return ok;
 }
 
 int
-import_queue_flush(struct cli *cli, struct import_queue *q)
+import_queue_store_full(struct cli *cli, struct import_queue *q)
 {
-	const uint64_t begun_ms = mono_ms();
-	int status = q->count > 0 ? compare_items(cli, q) : -1;
-	const uint64_t read_ms = mono_ms() - begun_ms;
-	unsigned done = 0;
+	struct writing w = {};
+	int status;
 
-	if (status < 0)
-		status = write_items(cli, q, &done);
-	if (may_double(cli, q, read_ms, mono_ms() - begun_ms))
-		q->doublings++;
-	q->keys += done;
+	if (q->full == 0)
+		return -1;
+	w.end = compare_items(cli, q, q->full);
+	status = write_items(cli, q, &w);
+	if (status < 0 && w.end < q->full)
+		status = cli_error(cli, &q->reads.error);
+	q->keys += w.done;
 	if (status >= 0 && !q->changes->dry_run)
 		fprintf(stderr,
 		    "raftctl: %llu keys were stored; keys on line %llu and "
 		    "later may be missing\n",
 		    (unsigned long long)q->keys,
-		    (unsigned long long)q->item[done].in.line);
-	for (unsigned i = 0; i < q->count; i++)
-		mp_buf_release(&q->item[i].in.data);
-	q->count = 0;
-	q->bytes = 0;
+		    (unsigned long long)q->item[w.done].in.line);
+	if (status < 0 && !remove_items(q, q->full))
+		status = cli_fail(cli, WIRE_BUG, "out of memory");
+	if (status >= 0)
+		(void)remove_items(q, q->count);
 	return status;
 }
 
-/* Return the queued item that has this key and is not replaced, or NULL. */
-static struct import_item *
-find_item(struct import_queue *q, struct mp_span key)
+static void
+end_batch(struct import_queue *q)
 {
-	for (unsigned i = q->count; i-- > 0;)
-		if (q->item[i].in.key.len == key.len &&
-		    memcmp(q->item[i].in.key.p, key.p, key.len) == 0)
-			return &q->item[i];
-	return NULL;
+	if (q->full == 0)
+		q->full_ms = mono_ms();
+	q->full = q->count;
+	q->batch_bytes = 0;
+}
+
+int
+import_queue_flush(struct cli *cli, struct import_queue *q)
+{
+	end_batch(q);
+	return import_queue_store_full(cli, q);
+}
+
+int
+import_queue_await_input(struct cli *cli, struct import_queue *q, int fd)
+{
+	const uint64_t waited_ms = MIN(mono_ms() - q->full_ms, INPUT_WAIT_MS);
+	struct pollfd p = {.fd = fd, .events = POLLIN};
+
+	if (q->full == 0 || poll(&p, 1, (int)(INPUT_WAIT_MS - waited_ms)) > 0)
+		return -1;
+	return import_queue_store_full(cli, q);
 }
 
 int
 import_queue_add(struct cli *cli, struct import_queue *q, struct input_key *k)
 {
-	const struct import_item item = {
-	    .in = *k, .action = IMPORT_ADD, .queue = q};
-	struct import_item *same = find_item(q, k->key);
+	struct import_item item = {.in = *k, .action = IMPORT_ADD, .queue = q};
+	struct import_item **node = tfind(&item, &q->by_key, compare_keys);
+	struct import_item *same = node != NULL ? *node : NULL;
 	int status = -1;
 
+	if (q->item == NULL)
+		q->item = calloc((size_t)IMPORT_QUEUE_KEYS, sizeof(*q->item));
+	if (q->item == NULL)
+		return cli_fail(cli, WIRE_BUG, "out of memory");
 	/* A transaction can write each key only once.  A key without a value
 	 * must not replace the queued value. */
-	if (q->count == IMPORT_BATCH_KEYS ||
-	    q->bytes + item_len(&item) > batch_bytes(q) ||
-	    (same != NULL && k->lacks_value))
-		status = import_queue_flush(cli, q);
-	else if (same != NULL)
+	if (q->count - q->full == IMPORT_BATCH_KEYS ||
+	    q->batch_bytes + item_len(&item) > BATCH_BYTES ||
+	    (same != NULL && same >= q->item + q->full && k->lacks_value))
+		end_batch(q);
+	/* The read of a repeated key must follow its earlier write. */
+	if (same != NULL && same >= q->item + q->full)
 		same->is_replaced = true;
+	else if (same != NULL ||
+		 q->full + IMPORT_BATCH_KEYS > IMPORT_QUEUE_KEYS ||
+		 q->bytes + item_len(&item) > ROUND_BYTES_MAX)
+		status = import_queue_store_full(cli, q);
 	if (status >= 0)
 		return status;
+	item.begins_batch = q->count == q->full;
+	q->item[q->count] = item;
+	if (!index_item(q, &q->item[q->count]))
+		return cli_fail(cli, WIRE_BUG, "out of memory");
+	q->count++;
 	q->bytes += item_len(&item);
-	q->item[q->count++] = item;
+	q->batch_bytes += item_len(&item);
 	mp_buf_init(&k->data);
 	return -1;
 }

@@ -24,7 +24,7 @@ enum wire_status key_time_read(struct cli *, struct mp_span key,
 
 /* The leases of the current page of a list.  Initialize with zeros. */
 struct lease_times {
-	void *tree; /* for tsearch(3) */
+	void *tree; /* for tsearch(3); NULL: the page needs no further lease */
 };
 
 /*

@@ -5,8 +5,13 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 
+#include "raftctl/command/keys/write_in_parts.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/wire/registry.h"
+
+#define GROWN_MAX 4000 /* the servers' limit with keys_only */
 
 void
 pages_init(struct pages *p, const char *prefix)
@@ -64,8 +69,7 @@ put_list_params(struct mp_buf *b, const struct pages *p)
 		mp_put_kv_u64(b, "min_mod_rev", p->since + 1);
 	if (!p->count)
 		mp_put_kv_u64(b, "limit",
-		    p->left < WIRE_LIST_LIMIT_MAX ? p->left
-						  : WIRE_LIST_LIMIT_MAX);
+		    MIN(p->left, MAX(p->grown, WIRE_LIST_LIMIT_MAX)));
 }
 
 int
@@ -75,29 +79,41 @@ pages_fail(struct cli *cli)
 	    cli, WIRE_PROTOCOL_ERROR, "the response contains no list of keys");
 }
 
+static enum wire_status
+request_page(struct cli *cli, struct pages *p)
+{
+	struct mp_buf params = {};
+
+	mp_buf_release(&p->page.result);
+	put_list_params(&params, p);
+	(void)cli_try_call(
+	    cli, "list", &params, CLIENT_READ, UINT32_MAX, &p->page);
+	mp_buf_release(&params);
+	return p->page.status;
+}
+
 int
 pages_next(
     struct cli *cli, struct pages *p, struct mp_cur *records, uint32_t *count)
 {
-	struct mp_buf params;
+	const uint64_t begun_ms = mono_ms();
+	enum wire_status st;
 	struct mp_cur c;
 	struct mp_map m;
 	int status = -1;
 
 	if (p->first_rev != 0)
 		cli_restart_timeout(cli);
-	mp_buf_release(&p->page.result);
-	mp_buf_init(&params);
-	put_list_params(&params, p);
-	if (cli_try_call(cli, "list", &params, CLIENT_READ, UINT32_MAX,
-		&p->page) == WIRE_COMPACTED &&
-	    p->rev != 0 && p->follows_compaction) {
+	st = request_page(cli, p);
+	if (st == WIRE_COMPACTED && p->rev != 0 && p->follows_compaction) {
 		p->rev = 0;
-		mp_buf_release(&p->page.result);
-		mp_buf_reset(&params);
-		put_list_params(&params, p);
-		(void)cli_try_call(
-		    cli, "list", &params, CLIENT_READ, UINT32_MAX, &p->page);
+		st = request_page(cli, p);
+	}
+	/* The server is of an earlier release, or has a low client-output. */
+	if ((st == WIRE_USAGE || st == WIRE_TOO_LARGE) && p->grown > 0) {
+		p->may_grow = false;
+		p->grown = 0;
+		return pages_next(cli, p, records, count);
 	}
 	if (p->page.status == WIRE_COMPACTED && p->first_rev != 0)
 		status = cli_fail(cli, WIRE_COMPACTED,
@@ -108,7 +124,6 @@ pages_next(
 		    (unsigned long long)p->first_rev);
 	else if (p->page.status != WIRE_OK)
 		status = cli_error(cli, &p->page.error);
-	mp_buf_release(&params);
 	if (status >= 0)
 		return status;
 	c = mp_cur(p->page.result.data, p->page.result.len);
@@ -120,6 +135,10 @@ pages_next(
 		return pages_fail(cli);
 	if (p->first_rev == 0)
 		p->first_rev = p->rev;
+	if (p->may_grow) {
+		p->grown = round_next_size(cli, p->grown, *count, begun_ms);
+		p->grown = MIN(p->grown, GROWN_MAX);
+	}
 	/* an empty page before the last one would cause an endless loop */
 	if (p->more && *count == 0 && !p->count)
 		return pages_fail(cli);

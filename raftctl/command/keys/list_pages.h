@@ -28,6 +28,10 @@ struct pages {
 	const char *sort;
 	uint64_t since; /* if not 0, only keys changed after this revision */
 	bool follows_compaction;
+	/* With keys_only: ask for more than WIRE_LIST_LIMIT_MAX records while
+	 * pages are quick.  This is cleared if a server refuses. */
+	bool may_grow;
+	size_t grown; /* records for the next page, if that is more */
 	struct cli_read read;
 	uint64_t left; /* number of records still to list; UINT64_MAX: all */
 	uint64_t rev;  /* revision of the previous page; 0: newest */

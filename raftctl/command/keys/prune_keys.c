@@ -19,6 +19,7 @@ struct deletion {
 	struct prune *prune;
 	struct mp_span *sorted; /* points into prune->kept */
 	struct mp_buf keys;	/* keys of the next request */
+	struct write_round round;
 	uint32_t count;
 };
 
@@ -84,33 +85,32 @@ static int
 delete_queued_keys(struct cli *cli, struct deletion *d)
 {
 	const bool dry_run = d->prune->changes->dry_run;
-	struct client_answer a;
+	const struct client_answer *a = &d->round.write[0].answer;
 	uint64_t deleted = d->count;
 	struct mp_span key;
-	struct mp_buf b;
+	struct mp_buf *b;
 	struct mp_cur c;
 	struct mp_map m;
+	int status = -1;
 
 	if (d->count == 0)
 		return -1;
-	mp_buf_init(&b);
+	b = round_add(&d->round, dry_run ? "txn" : "delete");
 	if (dry_run) {
-		put_dry_deletion(&b, d);
+		put_dry_deletion(b, d);
 	} else {
-		mp_put_array(&b, 2);
-		mp_put_array(&b, d->count);
-		mp_put_raw(&b, d->keys.data, d->keys.len);
+		mp_put_array(b, 2);
+		mp_put_array(b, d->count);
+		mp_put_raw(b, d->keys.data, d->keys.len);
 	}
-	mp_put_map(&b, 0);
-	b.failed = b.failed || d->keys.failed;
+	mp_put_map(b, 0);
+	b->failed |= d->keys.failed;
 	cli_restart_timeout(cli);
-	if (!dry_run)
-		(void)cli_write(cli, "delete", &b, NULL, &a);
-	else if (import_send_txn(cli, d->prune->changes, &b, d->count, &a) !=
-		 WIRE_OK)
-		(void)cli_error(cli, &a.error);
-	c = mp_cur(a.result.data, a.result.len);
-	if (a.status == WIRE_OK) {
+	(void)import_send_round(cli, d->prune->changes, &d->round);
+	c = mp_cur(a->result.data, a->result.len);
+	if (a->status != WIRE_OK) {
+		status = cli_error(cli, &a->error);
+	} else {
 		if (!dry_run && mp_read_mapping(&c, &m) == 0) {
 			(void)mp_opt_u64(&m, "deleted", &deleted);
 			(void)mp_get_u64(&m, "rev", &d->prune->rev);
@@ -122,11 +122,10 @@ delete_queued_keys(struct cli *cli, struct deletion *d)
 			import_changes_add(
 			    cli, d->prune->changes, IMPORT_DELETE, key);
 	}
-	mp_buf_release(&b);
-	mp_buf_release(&a.result);
+	round_clear(&d->round);
 	mp_buf_reset(&d->keys);
 	d->count = 0;
-	return a.status == WIRE_OK ? -1 : wire_status_info(a.status)->exit;
+	return status;
 }
 
 static int

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -21,6 +22,7 @@
 #include "raftctl/command/topics/stream_tail.h"
 #include "raftctl/command/topics/topic_route.h"
 #include "raftctl/lib/base/array.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/base/units.h"
 
@@ -64,10 +66,14 @@ enum {
  */
 #define STREAM_ENTRIES_MAX 10000
 #define STREAM_BYTES_MAX (512u * 1024)
+/* size of the queue; what the requests leave over must still fit a round */
+#define QUEUE_REQUESTS (ROUND_WRITES_MAX - 1)
 #define READ_LEN (64u * 1024)
 #define BIN_HEAD_MAX 5 /* longest header of a packed entry */
 /* after this long without input, test whether a server responds */
 #define IDLE_MS 1000
+/* after a round, a producer that had to wait gets this long to fill the next */
+#define REFILL_MS 10
 
 struct append {
 	struct cli *cli;
@@ -83,7 +89,7 @@ struct append {
 	const struct new_jobs *jobs; /* NULL unless the command is `job add` */
 	/* For jobs: the number of blank lines before each queued entry, and
 	 * after the last one. */
-	uint64_t blanks[BATCH_ENTRIES_MAX + 1];
+	uint64_t *blanks;
 	char separator; /* of the entries in the input */
 	bool has_line;	/* a separator was read */
 	/* queued entries, encoded as MessagePack */
@@ -92,6 +98,8 @@ struct append {
 	/* limit for the size of a request; reduced when the server refuses a
 	 * request as too large */
 	size_t bytes_max;
+	struct write_round round;
+	uint64_t sent_ms; /* mono_ms() when the queue was last emptied */
 	/* standard input: bytes after the last complete line */
 	char *data;
 	size_t len, cap;
@@ -209,10 +217,7 @@ print_append(struct append *a, uint32_t count, struct mp_span raw)
 	return succeeded ? -1 : 1;
 }
 
-/*
- * Choose how many queued entries to send in the next request.  Return their
- * number, and move *c to the end of the last one.
- */
+/* Move *c past the entries of one request, and return their number. */
 static uint32_t
 choose_entries(const struct append *a, struct mp_cur *c)
 {
@@ -220,7 +225,7 @@ choose_entries(const struct append *a, struct mp_cur *c)
 	struct mp_cur next = *c;
 	uint32_t n = 0;
 
-	while (n < a->count && mp_skip(&next) == 0 &&
+	while (n < a->entries_max && mp_skip(&next) == 0 &&
 	       (n == 0 || (size_t)(next.p - begin) <= a->bytes_max)) {
 		*c = next;
 		n++;
@@ -233,6 +238,8 @@ set_request_limits(struct append *a, bool is_stream)
 {
 	a->entries_max = is_stream ? STREAM_ENTRIES_MAX : BATCH_ENTRIES_MAX;
 	a->bytes_max = is_stream ? STREAM_BYTES_MAX : BATCH_BYTES_MAX;
+	/* `ask` waits for answers, and stream groups cannot order requests. */
+	a->round.is_serial = is_stream || a->asks;
 }
 
 /* Return an error if the selected group of a Kafka topic was removed. */
@@ -278,57 +285,67 @@ choose_group(struct append *a, struct client_answer *answer)
 	return check_group(a, answer);
 }
 
-/* Send `count` MessagePack-encoded entries in one request. */
-static enum wire_status
-write_entries(struct append *a, struct mp_span values, uint32_t count,
-    struct client_answer *answer)
+/* Add a request with `count` MessagePack-encoded entries to the round. */
+static void
+add_request(struct append *a, struct mp_span values, uint32_t count)
 {
-	const bool waits = a->follows && a->has_server;
 	const uint64_t attempts = a->jobs != NULL ? a->jobs->attempts : 0;
 	const uint64_t delay_ms = a->jobs != NULL ? a->jobs->delay_ms : 0;
-	struct outage outage = {0};
-	enum wire_status st;
-	struct mp_buf b;
+	struct mp_buf *b = round_add(&a->round, "append");
 
-	mp_buf_init(&b);
-	mp_put_array(&b, 3);
-	mp_put_bin(&b, a->topic, strlen(a->topic));
-	mp_put_array(&b, count);
-	mp_put_raw(&b, values.p, values.len);
-	cli_put_write_options(&b,
+	mp_put_array(b, 3);
+	mp_put_bin(b, a->topic, strlen(a->topic));
+	mp_put_array(b, count);
+	mp_put_raw(b, values.p, values.len);
+	cli_put_write_options(b,
 	    (uint32_t)(a->ttl_ms != 0) + (uint32_t)a->has_partition +
 		(attempts != 0) + (delay_ms != 0) +
 		(a->if_lock.name != NULL ? CLI_IF_LOCK_PAIRS : 0),
 	    a->request_id);
 	if (a->ttl_ms != 0)
-		mp_put_kv_u64(&b, "ttl", a->ttl_ms);
+		mp_put_kv_u64(b, "ttl", a->ttl_ms);
 	if (attempts != 0)
-		mp_put_kv_u64(&b, "attempts", attempts);
+		mp_put_kv_u64(b, "attempts", attempts);
 	if (delay_ms != 0)
-		mp_put_kv_u64(&b, "delay", delay_ms);
+		mp_put_kv_u64(b, "delay", delay_ms);
 	if (a->has_partition)
-		mp_put_kv_u64(&b, "partition", a->partition);
-	cli_put_if_lock(&b, &a->if_lock);
+		mp_put_kv_u64(b, "partition", a->partition);
+	cli_put_if_lock(b, &a->if_lock);
+}
+
+/*
+ * Send the round like round_send().  Print the error if the entry is an
+ * operand.
+ */
+static unsigned
+send_requests(struct append *a)
+{
+	const bool waits = a->follows && a->has_server;
+	struct round_write *first = a->round.write;
+	struct outage outage = {0};
+	unsigned answered = 1;
+	enum wire_status st;
+
 	/* the time limit excludes the time spent waiting for input */
 	cli_restart_timeout(a->cli);
 	if (waits)
 		outage_begin(a->cli, &outage);
-	st = a->is_routed ? WIRE_OK : choose_group(a, answer);
+	st = a->is_routed ? WIRE_OK : choose_group(a, &first->answer);
 	if (st == WIRE_OK && a->line == 0)
-		st = cli_write(a->cli, "append", &b, a->request_id, answer);
+		(void)cli_write(a->cli, first->method, &first->params,
+		    a->request_id, &first->answer);
 	else if (st == WIRE_OK)
-		st = write_records(a->cli, "append", &b, count, answer);
+		answered = round_send(a->cli, &a->round);
 	else if (a->line == 0)
-		(void)cli_error(a->cli, &answer->error);
+		(void)cli_error(a->cli, &first->answer.error);
 	if (waits)
 		outage_end(a->cli, &outage);
-	a->has_server = a->has_server || st == WIRE_OK;
-	mp_buf_release(&b);
-	return st;
+	a->has_server |= first->answer.status == WIRE_OK;
+	return answered;
 }
 
 /*
- * Report that the request with the next `count` lines has failed.  Return the
+ * Report that the requests with the next `count` lines have failed.  Return the
  * exit status.
  */
 static int
@@ -374,49 +391,90 @@ count_lines(struct append *a, uint32_t first, uint32_t count)
 }
 
 /*
+ * Send one round from the queued entry *sent, at which *c is, and advance both.
+ */
+static int
+send_round(struct append *a, struct mp_cur *c, uint32_t *sent)
+{
+	struct {
+		size_t len;
+		uint32_t count;
+	} part[ROUND_WRITES_MAX] = {};
+	struct mp_cur from = *c, to = *c;
+	uint32_t n, total = 0;
+	unsigned answered;
+	int status = -1;
+
+	while ((n = choose_entries(a, &to)) > 0 &&
+	       round_has_room(&a->round, (size_t)(to.p - from.p))) {
+		part[a->round.count].len = (size_t)(to.p - from.p);
+		part[a->round.count].count = n;
+		add_request(a, mp_span(from.p, (size_t)(to.p - from.p)), n);
+		total += n;
+		from = to;
+	}
+	answered = send_requests(a);
+	for (unsigned i = 0; i < answered && status < 0; i++) {
+		const struct client_answer *r = &a->round.write[i].answer;
+
+		n = part[i].count;
+		if (r->status == WIRE_OK) {
+			const uint64_t lines = count_lines(a, *sent, n);
+
+			status = print_append(
+			    a, n, mp_span(r->result.data, r->result.len));
+			a->line += a->line != 0 ? lines : 0;
+			c->p += part[i].len;
+			*sent += n;
+			total -= n;
+		} else if (r->status == WIRE_TOO_LARGE && n > 1) {
+			a->bytes_max = part[i].len / 2;
+		} else if (a->line != 0) {
+			status = fail_lines(
+			    a, count_lines(a, *sent, total), &r->error);
+		} else {
+			status = wire_status_info(r->status)->exit;
+		}
+	}
+	round_clear(&a->round);
+	return status;
+}
+
+/*
  * Send all queued entries.  Return a negative number if the command should
  * continue, else the exit status.
  */
 static int
 send_queued_entries(struct append *a)
 {
-	struct mp_cur c = mp_cur(a->values.data, a->values.len), next = c;
-	struct client_answer answer;
-	enum wire_status st;
+	struct mp_cur c = mp_cur(a->values.data, a->values.len);
+	uint32_t sent = 0;
 	int status = -1;
-	uint32_t n, sent = 0;
 
 	if (a->values.failed)
 		return cli_fail(a->cli, WIRE_BUG, "out of memory");
-	while (status < 0 && (n = choose_entries(a, &next)) > 0) {
-		const uint64_t lines = count_lines(a, sent, n);
-		size_t len = (size_t)(next.p - c.p);
-
-		st = write_entries(a, mp_span(c.p, len), n, &answer);
-		if (st == WIRE_OK) {
-			status = print_append(a, n,
-			    mp_span(answer.result.data, answer.result.len));
-			a->count -= n;
-			sent += n;
-			a->line += a->line != 0 ? lines : 0;
-			c = next;
-		} else if (st == WIRE_TOO_LARGE && n > 1) {
-			a->bytes_max = len / 2;
-			next = c;
-		} else if (a->line != 0) {
-			status = fail_lines(a, lines, &answer.error);
-		} else {
-			status = wire_status_info(st)->exit;
-		}
-		mp_buf_release(&answer.result);
-	}
+	while (status < 0 && sent < a->count)
+		status = send_round(a, &c, &sent);
 	if (a->jobs != NULL) {
 		(void)count_lines(a, sent, 0);
 		memset(a->blanks, 0, sent * sizeof(a->blanks[0]));
 	}
 	mp_buf_reset(&a->values);
 	a->count = 0;
+	a->sent_ms = mono_ms();
 	return status;
+}
+
+/* Return true if the queue has all entries that the next round can take. */
+static bool
+is_queue_full(const struct append *a, size_t next_len)
+{
+	const uint32_t requests =
+	    a->round.is_serial || a->round.bytes_max == 0 ? 1 : QUEUE_REQUESTS;
+
+	return a->count >= requests * a->entries_max ||
+	       (a->count > 0 && a->values.len + BIN_HEAD_MAX + next_len >
+				    requests * a->bytes_max);
 }
 
 static int
@@ -426,8 +484,7 @@ queue_entry(struct append *a, const void *value, size_t len)
 
 	if (a->asks && memchr(value, '\n', len) != NULL)
 		return cli_usage(a->cli, "a question must be a single line");
-	if (a->count == a->entries_max ||
-	    (a->count > 0 && a->values.len + BIN_HEAD_MAX + len > a->bytes_max))
+	if (is_queue_full(a, len))
 		status = send_queued_entries(a);
 	mp_put_bin(&a->values, value, len);
 	a->count++;
@@ -537,6 +594,20 @@ stdin_has_data(int wait_ms)
 }
 
 /*
+ * Return true if more input can join the queue.  A pipe holds less than a
+ * round, so let a producer that has filled it continue first.
+ */
+static bool
+has_more_input(const struct append *a)
+{
+	const uint64_t waited_ms = MIN(mono_ms() - a->sent_ms, REFILL_MS);
+	const bool was_full =
+	    !a->round.is_serial && a->values.len >= READ_LEN / 2;
+
+	return stdin_has_data(was_full ? (int)(REFILL_MS - waited_ms) : 0);
+}
+
+/*
  * Decide whether to wait during an outage.  The command waits only for servers
  * that have responded before, so that a wrong address is still an error.
  */
@@ -560,8 +631,7 @@ prepare_following(struct append *a)
 
 /*
  * Append each line of standard input as an entry.  If several lines are already
- * available, send them in one request.  Never wait for further input before
- * sending them.
+ * available, send them together.  Do not wait for a slow producer.
  */
 static int
 append_lines(struct append *a)
@@ -590,7 +660,7 @@ append_lines(struct append *a)
 		    !a->has_line)
 			check_single_line(a);
 		status = queue_lines(a, n == 0);
-		if (status < 0 && (n == 0 || !stdin_has_data(0)))
+		if (status < 0 && (n == 0 || !has_more_input(a)))
 			status = send_queued_entries(a);
 	}
 	return status;
@@ -670,6 +740,13 @@ append_jobs(struct cli *cli, const struct new_jobs *jobs)
 	    .raw_value = jobs->is_raw,
 	    .jobs = jobs,
 	    .separator = jobs->ends_with_nul ? '\0' : '\n'};
+	int status;
 
-	return append_values(&a, jobs->value);
+	a.blanks = calloc(((size_t)QUEUE_REQUESTS * BATCH_ENTRIES_MAX) + 1,
+	    sizeof(*a.blanks));
+	if (a.blanks == NULL)
+		return cli_fail(cli, WIRE_BUG, "out of memory");
+	status = append_values(&a, jobs->value);
+	free(a.blanks);
+	return status;
 }

@@ -314,6 +314,13 @@ void client_use_trace(struct client *, const struct trace_context *);
  */
 struct call *client_last_call(const struct client *);
 /*
+ * Let the servers apply the write `second` only after `first` has succeeded.
+ * Both have CLIENT_SESSION, and were begun in this turn.  `second` ends with
+ * WIRE_CONDITION if `first` has failed, or if a retry has reversed their order.
+ * Below feature level 17, it ends with WIRE_USAGE or WIRE_REASON_LEVEL.
+ */
+void client_order_calls(struct call *first, struct call *second);
+/*
  * Extend the timeout of a call while the server reports that requests wait for
  * their turn, up to a total of `ms`.
  */

@@ -73,6 +73,7 @@ call_end(struct call *call, struct client_reply *reply)
 	reply->connecting_ns = call->connecting_ns;
 	reply->is_answered = call->answered;
 	reply->explained_as = call->explained_as;
+	session_leave_order(call, reply->status == WIRE_OK);
 	call_free(call);
 	cb(reply, ctx);
 }
@@ -317,6 +318,9 @@ call_handle_response(struct call *call, const struct frame *f)
 		call_mark_uncertain(call);
 		again = true;
 	}
+	if (call->is_conditional && !call->maybe_applied &&
+	    e.reason == WIRE_REASON_LEVEL)
+		again = false;
 	if (!again || (call->flags & CLIENT_ONCE) ||
 	    (call->is_late && !call->maybe_applied &&
 		e.reason == WIRE_REASON_OVERLOADED)) {

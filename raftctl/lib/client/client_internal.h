@@ -63,9 +63,13 @@ struct call {
 	/* the `cancel` notification was sent for the last attempt; always true
 	 * for a read, which is cancelled only when it ends */
 	bool cancelled;
-	bool is_late;			/* see call_handle_waiting() */
-	bool is_abandoned;		/* see client_abandon() */
-	bool answered;			/* the last attempt got a response */
+	bool is_late;	   /* see call_handle_waiting() */
+	bool is_abandoned; /* see client_abandon() */
+	bool answered;	   /* the last attempt got a response */
+	/* The write before this one has not succeeded yet, or has failed.  The
+	 * links are to pending calls only.  See client_order_calls(). */
+	bool is_conditional;
+	struct call *earlier, *later;
 	TAILQ_ENTRY(call) session_link; /* linked while seq is not 0 */
 	/* `epoch` identifies the call's session, and `since` is the start time
 	 * of that session.  `seq` is the call's sequence number. */
@@ -432,6 +436,8 @@ uint64_t session_free_slots(const struct client *);
 /* Append the call's method and params, and add the session's options. */
 void session_put_call(struct mp_buf *, struct call *);
 void session_remove_call(struct call *);
+/* Remove a call that ends from the order of client_order_calls(). */
+void session_leave_order(struct call *, bool has_succeeded);
 /*
  * Begin another session, because the servers have forgotten the session of this
  * call.

@@ -129,6 +129,38 @@ session_restart(struct client *cl, struct call *call)
 	session_remove_call(call);
 }
 
+void
+client_order_calls(struct call *first, struct call *second)
+{
+	first->later = second;
+	second->earlier = first;
+	second->is_conditional = true;
+}
+
+void
+session_leave_order(struct call *call, bool has_succeeded)
+{
+	if (call->earlier != NULL)
+		call->earlier->later = NULL;
+	if (call->later != NULL) {
+		call->later->earlier = NULL;
+		call->later->is_conditional = !has_succeeded;
+	}
+}
+
+/*
+ * Return the number of the write that must have succeeded.  If that write has
+ * no number in this session, return the call's own one, which cannot have.
+ */
+static uint64_t
+required_seq(const struct call *call)
+{
+	const struct call *e = call->earlier;
+
+	return e != NULL && e->seq != 0 && e->epoch == call->epoch ? e->seq
+								   : call->seq;
+}
+
 static uint64_t
 lowest_open_seq(const struct call *call)
 {
@@ -159,6 +191,8 @@ put_session_options(struct mp_buf *b, const struct call *call)
 	mp_put_kv_u64(b, "seq", call->seq);
 	mp_put_kv_u64(b, "ack", lowest_open_seq(call));
 	mp_put_kv_u64(b, "since", call->since);
+	if (call->is_conditional)
+		mp_put_kv_u64(b, "if_seq", required_seq(call));
 }
 
 void
@@ -201,7 +235,7 @@ session_put_call(struct mp_buf *b, struct call *call)
 	(void)mp_skip(&end);
 	r = mp_read_map(&c, &pairs);
 	assert(r == 0);
-	mp_put_map(b, pairs + OPTIONS);
+	mp_put_map(b, pairs + OPTIONS + call->is_conditional);
 	mp_put_raw(b, c.p, (size_t)(end.p - c.p));
 	put_session_options(b, call);
 	mp_put_raw(b, end.p, (size_t)(end.end - end.p)); /* the guard */
