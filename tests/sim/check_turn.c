@@ -74,6 +74,21 @@ report_to_owner(
 	sim->owner.committed(sim->owner.ctx, sim->group, &c, payload);
 }
 
+/* Apply the options ack and if_seq.  Return false if the write is refused. */
+static bool
+passes_order(struct checker *c, struct op *op)
+{
+	const struct op *earlier = op->earlier;
+	const uint64_t ack = earlier != NULL ? earlier->seq : op->seq;
+
+	if (ack > c->session[op->client])
+		c->session[op->client] = ack;
+	if (earlier != NULL &&
+	    (earlier->index == 0 || earlier->seq < c->session[op->client]))
+		op->is_out_of_order = true;
+	return !op->is_out_of_order;
+}
+
 /* Handle entry i, which no server has committed before. */
 static void
 apply_to_model(
@@ -124,7 +139,8 @@ apply_to_model(
 			mark(MARK_SESSION_LATE);
 		if (op->index != 0 || op->seq < c->session[op->client])
 			return;
-		c->session[op->client] = op->seq;
+		if (!passes_order(c, op))
+			return;
 	}
 	if (sim->conf.streams == 0) {
 		model_apply(c->model, i, e != NULL ? e->payload : NULL,

@@ -27,15 +27,16 @@
 #define LEVELS_EXTRA (1u << 17)
 
 struct client {
-	unsigned server; /* NO_SERVER: not connected */
-	uint32_t epoch;	 /* number of the connection */
-	uint64_t op;	 /* the open operation, or 0 */
-	uint64_t seq;	 /* last number in its session */
-	bool retrying;	 /* the open operation will be sent again */
-	bool delivered;	 /* the server has received the request */
-	uint32_t life;	 /* life of that server */
-	uint32_t token;	 /* of the next EV_CLIENT event */
-	bool timer_set;	 /* the timer runs, see start_timer() */
+	unsigned server;	  /* NO_SERVER: not connected */
+	uint32_t epoch;		  /* number of the connection */
+	uint64_t op;		  /* the open operation, or 0 */
+	uint64_t seq;		  /* last number in its session */
+	const struct op *earlier; /* for the next if_seq, or NULL */
+	bool retrying;		  /* the open operation will be sent again */
+	bool delivered;		  /* the server has received the request */
+	uint32_t life;		  /* life of that server */
+	uint32_t token;		  /* of the next EV_CLIENT event */
+	bool timer_set;		  /* the timer runs, see start_timer() */
 };
 
 /* A request or a response in transit. */
@@ -142,7 +143,10 @@ clients_put_session(struct mp_buf *b, const struct op *op)
 	mp_put_str(b, "session");
 	mp_put_strn(b, name, format_name(name, "c", op->client));
 	mp_put_kv_u64(b, "seq", op->seq);
-	mp_put_kv_u64(b, "ack", op->seq); /* only one operation is open */
+	/* Only one operation is open, but if_seq needs an earlier outcome. */
+	mp_put_kv_u64(b, "ack", (op->earlier != NULL ? op->earlier : op)->seq);
+	if (op->earlier != NULL)
+		mp_put_kv_u64(b, "if_seq", op->earlier->seq);
 }
 
 /*
@@ -188,7 +192,8 @@ encode_request(struct sim *sim, const struct op *op, struct mp_buf *b)
 	    "alarm.deactivate"};
 	char key[NAME_LEN_MAX], name[NAME_LEN_MAX];
 	size_t len = format_name(key, "k", op->key);
-	uint32_t session = op->seq > 0 ? CLIENT_SESSION_PAIRS : 0;
+	uint32_t session =
+	    op->seq > 0 ? CLIENT_SESSION_PAIRS + (op->earlier != NULL) : 0;
 	bool cond = op->kind == OP_APPEND || op->kind == OP_CAS;
 
 	if (op->command.len > 0) {
@@ -497,6 +502,19 @@ clients_draw_compound(const struct sim *sim, struct prng *p)
 	       prng_ppm(p, (uint32_t)sim->conf.compound_ppm);
 }
 
+/*
+ * Let a write depend on an earlier one of its session.  Sometimes keep an older
+ * one, whose outcome the servers may have discarded.
+ */
+static void
+choose_order(struct client *c, struct op *op)
+{
+	if (op->kind == OP_DELETE || op->kind == OP_ENTRY)
+		op->earlier = c->earlier;
+	if (op->kind < OP_ALARM_ON && op->id % 4 != 0)
+		c->earlier = op;
+}
+
 /* Create the next operation of a client. */
 static struct op *
 create_op(struct sim *sim, unsigned client)
@@ -528,6 +546,8 @@ create_op(struct sim *sim, unsigned client)
 	/* An alarm has no value, so its `seq` is the ID of the operation. */
 	if (is_alarm(op))
 		op->seq = c->seq = op->id;
+	if (sim->conf.ordered != 0 && op->seq > 0)
+		choose_order(c, op);
 	check_op_started(sim, op);
 	if (op->kind >= OP_TXN)
 		txns_sim_create(sim, op, &cs->prng);
@@ -794,6 +814,8 @@ on_op_error(struct sim *sim, struct op *op, struct mp_span raw)
 		mark(MARK_REPLY_RETRY);
 		sim->clients->disarms |=
 		    sim->clients->had_alarm && e.status == WIRE_NOSPACE;
+		finish_attempt(sim, op->client, OUTCOME_NOT_APPLIED);
+	} else if (e.status == WIRE_CONDITION && op->is_out_of_order) {
 		finish_attempt(sim, op->client, OUTCOME_NOT_APPLIED);
 	} else if (op->command.len > 0) {
 		on_command_response(sim, op, e.status, mp_span(NULL, 0));

@@ -88,8 +88,11 @@ struct op {
 	unsigned client, key;
 	uint64_t expect; /* CAS: the operation that wrote the expected value */
 	uint64_t seq;	 /* number in the client's session; 0: no session */
-	unsigned tries;	 /* number of attempts, on any servers */
-	bool maybe_applied; /* the outcome of one attempt is unknown */
+	/* With the option if_seq: the operation that must have succeeded. */
+	const struct op *earlier;
+	bool is_out_of_order; /* the model has refused it for that reason */
+	unsigned tries;	      /* number of attempts, on any servers */
+	bool maybe_applied;   /* the outcome of one attempt is unknown */
 	uint64_t invoked, sent, returned;
 	uint64_t floor; /* highest index that was complete before it began */
 	uint64_t index; /* committed here; 0: not committed */

@@ -14,6 +14,9 @@ done
 ok "appends with the option fit never make a full group delete records" \
     "$sim" --seeds 1..6 --set streams=1 --set fit_bytes=30000 --set plots=0 \
     --quiet --no-shrink --twice 0
+ok "a write with if_seq needs a stored success of the earlier one" \
+    "$sim" --seeds 1..6 --set streams=0 --set plots=0 --set ordered=1 \
+    --set session_ppm=900000 --quiet --no-shrink --twice 0
 ok "full tables of leases and lock places refuse what the model refuses" \
     "$sim" --seeds 1..6 --set streams=0 --set plots=0 --set lockers=12 \
     --set leases=8 --set lease_limit=4 --set place_limit=3 \
