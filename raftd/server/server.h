@@ -69,7 +69,7 @@ struct server {
 	struct open_port open_port;
 	struct store_memory store_memory;
 	struct health_sender health; /* in a group process */
-	struct spread_policy policy;
+	struct policy policy;
 	struct net_listener http;
 	struct net_listener gateway_listener[GATEWAYS];
 	/* in the order of conf->kafka_listener */

@@ -20,15 +20,6 @@
 
 #define RETRY_NS UINT64_C(100000000) /* until all processes have confirmed */
 
-/*
- * The start of FDPASS_POLICY.  The text of the rules follows, or for
- * version 0 the names of struct root_users.
- */
-struct policy_head {
-	uint64_t serial, rules_version;
-	struct blocks blocks;
-};
-
 /* Close the other ports if there are names, see access_new_roots(). */
 static void
 adopt_roots(struct server *s, struct mp_span names)
@@ -47,17 +38,16 @@ adopt_roots(struct server *s, struct mp_span names)
 	    is_needed);
 }
 
-/* Enforce these stored rules in this process.  See also struct policy_head. */
+/* Enforce the rule set in this process.  `et` may have a parse error. */
 static void
-adopt_rules(struct server *s, uint64_t version, struct mp_span text)
+enforce_rules(struct server *s, struct mp_span roots, const struct errtext *et)
 {
-	struct errtext et = {""};
-	char quoted[2 * sizeof(et.text)];
+	char quoted[2 * sizeof(et->text)];
 
-	if (rule_set_adopt(&s->rules, version, text, &et) < 0)
+	if (et->text[0] != '\0')
 		log_event(HOST_ERROR, "event=access.invalid cause=%s",
-		    log_quote(quoted, sizeof(quoted), et.text));
-	adopt_roots(s, version == 0 ? text : mp_span(NULL, 0));
+		    log_quote(quoted, sizeof(quoted), et->text));
+	adopt_roots(s, roots);
 	service_set_rules(s->service, &s->rules);
 }
 
@@ -67,19 +57,18 @@ static void
 follow_message(struct server *s)
 {
 	const struct fdpass_message *m = &s->group_process->policy;
-	struct policy_head head = {.rules_version = RULES_UNKNOWN};
-	struct mp_span text = {NULL, 0};
+	struct errtext et = {""};
+	struct mp_span roots;
+	struct blocks blocks;
+	const uint64_t serial = policy_follow(
+	    mp_span(m->data, m->len), &s->rules, &blocks, &roots, &et);
 
-	if (m->len >= sizeof(head)) {
-		memcpy(&head, m->data, sizeof(head));
-		text = mp_span(m->data + sizeof(head), m->len - sizeof(head));
-	}
-	adopt_rules(s, head.rules_version, text);
-	service_set_blocks(s->service, &head.blocks);
+	enforce_rules(s, roots, &et);
+	service_set_blocks(s->service, &blocks);
 	host_set_enforced_rules(s->host, s->rules.stored_version);
-	if (head.serial != 0)
+	if (serial != 0)
 		(void)fdpass_send(s->group_process->channel, FDPASS_ENFORCED,
-		    -1, &head.serial, sizeof(head.serial));
+		    -1, &serial, sizeof(serial));
 }
 
 void
@@ -110,32 +99,22 @@ log_difference(
 static void
 take_blocks(struct server *s)
 {
-	struct spread_policy *p = &s->policy;
-	struct mp_span value;
-	struct blocks list;
+	const struct policy *p = &s->policy;
 
-	p->blocks_rev = host_blocks(s->host, &value);
-	(void)blocks_read(value, &list);
-	log_difference(&p->blocks, &list, false);
-	log_difference(&list, &p->blocks, true);
-	p->blocks = list;
-	service_set_blocks(s->service, &list);
-}
-
-static struct mp_span
-get_text(const struct server *s, uint64_t version)
-{
-	return version == 0 ? root_users_get(&s->policy.roots)
-			    : host_stored_rules_text(s->host);
+	log_difference(&p->former_blocks, &p->blocks, false);
+	log_difference(&p->blocks, &p->former_blocks, true);
+	service_set_blocks(s->service, &p->blocks);
 }
 
 static void
-take_rules(struct server *s, uint64_t version)
+take_rules(struct server *s, const struct errtext *et)
 {
+	const uint64_t version = s->policy.rules_version;
 	struct gateway_options opt;
 
-	s->policy.rules_version = version;
-	adopt_rules(s, version, get_text(s, version));
+	enforce_rules(s,
+	    version == 0 ? root_users_get(&s->policy.roots) : mp_span(NULL, 0),
+	    et);
 	if (version != 0 && s->rules.stored_version != RULES_UNKNOWN)
 		log_event(HOST_INFO, "event=access.rules version=%llu",
 		    (unsigned long long)version);
@@ -145,48 +124,6 @@ take_rules(struct server *s, uint64_t version)
 		reload_get_gateway_options(s, i, &opt);
 		gateway_process_store_settings(s->gateway[i], &opt);
 	}
-}
-
-static void
-pack_policy(struct server *s)
-{
-	struct spread_policy *p = &s->policy;
-	const struct policy_head head = {
-	    p->message.serial + 1, s->rules.stored_version, p->blocks};
-	const struct mp_span text = get_text(s, head.rules_version);
-	struct mp_buf *b = &p->message.bytes;
-
-	p->message.serial = p->packet.serial = head.serial;
-	mp_buf_reset(b);
-	mp_put_raw(b, &head, sizeof(head));
-	mp_put_raw(b, text.p, text.len);
-	b = &p->packet.bytes;
-	mp_buf_reset(b);
-	mp_put_map(b, 3);
-	mp_put_kv_u64(b, "policy", head.serial);
-	mp_put_kv_u64(b, "access", s->rules.version);
-	mp_put_str(b, "blocks");
-	blocks_put(b, &p->blocks);
-}
-
-/* Follow the store of group 1.  Return true if the policy has changed. */
-static bool
-take_policy(struct server *s, uint64_t rules_version)
-{
-	struct spread_policy *p = &s->policy;
-	const bool has_new_roots = root_users_update(&p->roots, s->host);
-	const bool has_new_blocks = host_blocks(s->host, NULL) != p->blocks_rev;
-	const bool has_new_rules = rules_version != p->rules_version ||
-				   (has_new_roots && rules_version == 0);
-
-	if (has_new_rules)
-		take_rules(s, rules_version);
-	if (has_new_blocks)
-		take_blocks(s);
-	if (has_new_rules || has_new_blocks || p->message.serial == 0 ||
-	    p->message.bytes.failed || p->packet.bytes.failed)
-		pack_policy(s);
-	return has_new_rules || has_new_blocks;
 }
 
 static enum policy_state
@@ -207,17 +144,23 @@ send_policy(struct server *s, uint64_t now_ns)
 uint64_t
 spread_policy_tick(struct server *s, uint64_t now_ns)
 {
-	const struct stored_rules rules = host_stored_rules(s->host);
-	const bool has_changed = take_policy(s, rules.version);
-	const enum policy_state state = send_policy(s, now_ns);
+	struct errtext et;
+	enum policy_state state;
+	unsigned changes;
 
+	et.text[0] = '\0';
+	changes = policy_take(&s->policy, s->host, &s->rules, &et);
+	if (changes & POLICY_NEW_RULES)
+		take_rules(s, &et);
+	if (changes & POLICY_NEW_BLOCKS)
+		take_blocks(s);
+	policy_pack(&s->policy, s->host, &s->rules);
+	state = send_policy(s, now_ns);
 	if (state >= POLICY_SENT)
 		service_confirm_blocks(s->service, host_rev(s->host));
-	if ((state == POLICY_ENFORCED && rules.is_durable) ||
-	    s->rules.stored_version == RULES_UNKNOWN)
-		host_set_enforced_rules(s->host, s->rules.stored_version);
+	policy_report(&s->policy, s->host, &s->rules, state);
 	/* Another turn frees the connections that were closed. */
-	return has_changed		  ? now_ns
+	return changes != 0		  ? now_ns
 	       : state == POLICY_ENFORCED ? UINT64_MAX
 					  : now_ns + RETRY_NS;
 }
@@ -230,12 +173,4 @@ spread_policy_start(struct server *s)
 		follow_message(s);
 	else
 		(void)spread_policy_tick(s, boot_ns());
-}
-
-void
-spread_policy_release(struct spread_policy *p)
-{
-	mp_buf_release(&p->roots.names);
-	mp_buf_release(&p->message.bytes);
-	mp_buf_release(&p->packet.bytes);
 }

@@ -14,22 +14,10 @@
 
 #include <stdint.h>
 
-#include "raftctl/lib/wire/blocks.h"
 #include "raftd/server/children/policy.h"
-#include "raftd/server/root_users.h"
 
 struct fdpass_message;
 struct server;
-
-/* The state of the first process. */
-struct spread_policy {
-	struct blocks blocks;
-	uint64_t blocks_rev;	/* of the stored list; 0: there is none */
-	uint64_t rules_version; /* as group 1 has last reported it */
-	struct root_users roots;
-	struct policy_message message; /* for the groups */
-	struct policy_message packet;  /* for the gateways */
-};
 
 /* Set the first policy.  Call this before the server reads from a client. */
 void spread_policy_start(struct server *);
@@ -37,6 +25,5 @@ void spread_policy_start(struct server *);
 uint64_t spread_policy_tick(struct server *, uint64_t now_ns);
 /* Handle FDPASS_POLICY in the process of a group, and take its data. */
 void spread_policy_receive(struct server *, struct fdpass_message *);
-void spread_policy_release(struct spread_policy *);
 
 #endif

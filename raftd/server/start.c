@@ -759,7 +759,7 @@ close_storage(struct server *s)
 	tls_free(s->client_tls);
 	tls_free(s->peer_tls);
 	rule_set_release(&s->rules);
-	spread_policy_release(&s->policy);
+	policy_release(&s->policy);
 	storage_free(s->storage);
 	host_close(s->host);
 	span_writer_free(s->spans);

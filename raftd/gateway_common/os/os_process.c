@@ -13,9 +13,9 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#include "raftd/gateway_common/blocked_conns.h"
 #include "raftd/gateway_common/os/idle_memory.h"
 #include "raftd/gateway_common/os/send_report.h"
+#include "raftd/gateway_common/take_policy.h"
 
 #define SETTINGS_MAX 4096
 #define PACKET_MAX (SETTINGS_MAX + BLOCKS_LEN_MAX)
@@ -149,22 +149,13 @@ start_draining(struct process *d)
 		(void)event_base_loopbreak(os_of(d)->base);
 }
 
-/* Adopt the blocks and the version of the rules, and confirm them to raftd. */
 static void
-take_policy(struct process *d, const struct mp_map *m, uint64_t serial)
+confirm_policy(uint64_t serial)
 {
-	struct blocks list;
 	struct mp_buf b = {0};
-	struct mp_cur c;
-	uint64_t version;
 
-	if (mp_get_u64(m, "access", &version) < 0 ||
-	    mp_get(m, "blocks", &c) < 0 ||
-	    blocks_read(mp_span(c.p, (size_t)(c.end - c.p)), &list) < 0)
+	if (serial == 0)
 		return;
-	blocked_conns_set(d, &list);
-	if (d->service->expect_rules != NULL)
-		d->service->expect_rules(d, version);
 	mp_put_map(&b, 1);
 	mp_put_kv_u64(&b, "policy", serial);
 	if (!b.failed)
@@ -178,14 +169,13 @@ handle_packet(struct process *d, const uint8_t *data, size_t len)
 {
 	struct mp_cur c = mp_cur(data, len);
 	struct mp_map m;
-	uint64_t serial;
 
 	if (mp_read_mapping(&c, &m) < 0)
 		return;
 	if (mp_get(&m, "drain", &c) == 0)
 		start_draining(d);
-	else if (mp_get_u64(&m, "policy", &serial) == 0)
-		take_policy(d, &m, serial);
+	else if (mp_get(&m, "policy", &c) == 0)
+		confirm_policy(process_take_policy(d, &m));
 	else
 		(void)read_settings(d, data, len);
 }
