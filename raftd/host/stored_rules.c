@@ -41,6 +41,7 @@ stored_rules_open(struct host *h)
 	/* The server may have enforced the first rules before a crash. */
 	h->report.rules = (struct rules_state){.rev = rev,
 	    .enforced = RULES_UNKNOWN,
+	    .file = "",
 	    .may_lack = (is_empty && host_needs_others(h)) || h->log.damaged ||
 			h->log.keeps_log ||
 			(rev == 0 && has_pending_change(h))};
