@@ -634,7 +634,7 @@ fuzz: deps-clang
 	@tests/fuzz/run -j $(JOBS) -t $(TIME)
 
 # `make -j sim` runs these parts at the same time.
-SIM_PARTS = $(addprefix sim-,kept mixed gateways jobs watches calls admin)
+SIM_PARTS = $(addprefix sim-,kept mixed gateways jobs watches calls rules admin)
 SIM = $(B)/tests/sim/sim
 hours = --hours $$(awk 'BEGIN { print $(1) * $(HOURS) }')
 .PHONY: $(SIM_PARTS)
@@ -647,7 +647,7 @@ sim-mixed:
 	@$(SIM) $(call hours,1) --marks
 sim-gateways sim-jobs:
 	@$(SIM) $(call hours,1) --profile $(@:sim-%=%)
-sim-watches sim-calls:
+sim-watches sim-calls sim-rules:
 	@$(SIM) $(call hours,0.1) --profile $(@:sim-%=%)
 sim-admin:
 	@$(SIM) $(call hours,3) --profile admin

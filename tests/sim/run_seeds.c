@@ -82,7 +82,8 @@ run_here(const struct swarm_options *o, unsigned verbose, struct run_result *r)
 	*r = (struct run_result){0};
 	marks_reset();
 	if (o->profile == PROFILE_GATEWAYS || o->profile == PROFILE_JOBS ||
-	    o->profile == PROFILE_WATCHES || o->profile == PROFILE_CALLS)
+	    o->profile == PROFILE_WATCHES || o->profile == PROFILE_CALLS ||
+	    o->profile == PROFILE_RULES)
 		world_run(o, verbose, r);
 	else if (o->profile == PROFILE_ADMIN)
 		admin_run(o, verbose, r);

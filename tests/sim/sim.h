@@ -112,6 +112,8 @@ struct sim_owner {
 	 * whose copies of the logs cannot follow a recovery or a restore.
 	 */
 	void (*check_turn)(void *ctx, struct server *);
+	/* If not NULL, called after each turn and its checks. */
+	void (*after_turn)(void *ctx, struct server *);
 	/*
 	 * An owner that starts processes and dials by itself sets the next
 	 * three functions.  It replaces functions of the host, and learns of

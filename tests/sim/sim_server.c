@@ -1358,6 +1358,8 @@ on_turn(struct server *s)
 	else
 		check_turn(s);
 	s->paused_clock_ns = 0;
+	if (sim->owner.after_turn != NULL && s->fatal == 0)
+		sim->owner.after_turn(sim->owner.ctx, s);
 	if (s->fatal != 0) {
 		s->fatal_count++;
 		mark(MARK_FATAL);

@@ -45,7 +45,7 @@ const char *
 profile_name(enum profile p)
 {
 	static const char *const names[] = {"normal", "beyond", "gateways",
-	    "jobs", "watches", "calls", "admin"};
+	    "jobs", "watches", "calls", "rules", "admin"};
 
 	_Static_assert(sizeof(names) / sizeof(names[0]) == PROFILE_COUNT,
 	    "each profile has a name");
@@ -681,6 +681,8 @@ swarm_draw(struct swarm *s, const struct swarm_options *o)
 		world_draw_watch_knobs(s, o->seed);
 	if (o->profile == PROFILE_CALLS)
 		world_draw_call_knobs(s, o->seed);
+	if (o->profile == PROFILE_RULES)
+		world_draw_rule_knobs(s, o->seed);
 	if (o->profile == PROFILE_ADMIN)
 		admin_draw_knobs(s, o->seed);
 	if (!is_set(o, "plots"))

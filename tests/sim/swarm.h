@@ -41,6 +41,7 @@ enum profile {
 	PROFILE_JOBS, /* the same, with job queues instead of gateway clients */
 	PROFILE_WATCHES, /* the same, with streams of etcd's Watch */
 	PROFILE_CALLS,	 /* the same, with bursts of etcd's calls */
+	PROFILE_RULES,	 /* the same, with stored access rules */
 	PROFILE_ADMIN,	 /* damage and an administrator, see admin/admin.h */
 	PROFILE_COUNT
 };

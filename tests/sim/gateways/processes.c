@@ -393,7 +393,8 @@ send_settings(struct sim_process *p)
 	mp_put_kv_u64(&b, "client_output",
 	    (p->node + 1) * 3 * (uint64_t)WIRE_VALUE_LEN_DEFAULT);
 	mp_put_kv_u64(&b, "partitions", p->world->conf.partitions);
-	mp_put_kv_u64(&b, "access", p->world->access_version[p->node]);
+	mp_put_kv_u64(
+	    &b, "access", node_rules_get(p->world, p->node, 1)->version);
 	mp_put_kv_u64(&b, "election_ms", p->world->conf.election_us / 1000);
 	mp_put_kv_bool(&b, "creates", true);
 	mp_put_kv_bool(&b, "insecure", true);
@@ -508,6 +509,7 @@ process_kill(struct world *w, unsigned node, enum service service)
 	if (p->process == NULL)
 		return;
 	world_log(w, "n%u loses %s", node + 1, p->process->service->program);
+	node_rules_process_down(w, node, service);
 	p->is_killed = true;
 	process_close(p->process);
 	free(p->process);
@@ -515,6 +517,12 @@ process_kill(struct world *w, unsigned node, enum service service)
 	p->is_killed = false;
 	p->stalled_until = p->busy_until = 0;
 	alarm_set(&p->start, w->now + prng_exp(&w->prng, START_NS));
+}
+
+const uint64_t *
+process_stalled_until(struct world *w, unsigned node, enum service service)
+{
+	return &w->process[node][service]->stalled_until;
 }
 
 void

@@ -9,6 +9,7 @@
 
 #include "raftd/gateway_common/process.h"
 #include "tests/sim/gateways/links.h"
+#include "tests/sim/gateways/node_rules.h"
 
 /* The name of a client that must log in, for process_connect(). */
 #define WITHOUT_CERTIFICATE "stranger"
@@ -18,7 +19,7 @@ static inline bool
 has_kafka_logins(const struct world *w)
 {
 	return w->conf.rights_clients != 0 && w->conf.users_ms != 0 &&
-	       w->conf.reload_ms != 0;
+	       has_access_rules(w);
 }
 
 void processes_init(struct world *);
@@ -31,6 +32,9 @@ void process_kill(struct world *, unsigned node, enum service);
 void processes_reload(struct world *, unsigned node);
 /* Return the newest version of the access rules that raftd-kafka knows of. */
 uint64_t process_kafka_rules(struct world *, unsigned node);
+/* Return the time until which the process handles no event. */
+const uint64_t *process_stalled_until(
+    struct world *, unsigned node, enum service);
 /* Stop the process for a while.  Its clock continues. */
 void process_stall(struct world *, unsigned node, enum service, uint64_t ns);
 /*

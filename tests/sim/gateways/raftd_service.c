@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "raftd/server/clients/decide.h"
+#include "tests/sim/gateways/node_rules.h"
 #include "tests/sim/sim_clients.h"
 #include "tests/sim/sim_server.h"
 
@@ -41,10 +42,17 @@ close_conn(struct raftd_conn *c)
 
 /* ---- access rules -------------------------------------------------------- */
 
+static const struct rule_set *
+rules_of(const struct raftd_conn *c)
+{
+	return node_rules_get(
+	    c->world, c->server->number, c->server->sim->group);
+}
+
 static struct sender
 sender_of(struct raftd_conn *c)
 {
-	const struct access *rules = c->world->access[c->server->number];
+	const struct access *rules = rule_set_get(rules_of(c));
 
 	if (c->grants == NULL && rules != NULL)
 		c->grants = nonnull(access_grants_new(
@@ -67,49 +75,20 @@ may_continue(
 }
 
 void
-raftd_service_reload(struct world *w, unsigned node, struct access *rules)
+raftd_service_review(struct world *w, struct server *s)
 {
 	for (size_t i = 0; i < w->raftd_conn_count; i++) {
 		struct raftd_conn *c = w->raftd_conn[i];
 
-		if (c != NULL && c->server->number == node) {
+		if (c != NULL && c->server == s) {
 			access_grants_free(c->grants);
 			c->grants = NULL;
 		}
 	}
-	access_free(w->access[node]);
-	w->access[node] = rules;
-	w->access_version[node]++;
-	for (unsigned g = 1; g <= w->groups; g++) {
-		struct server *s = w->group[g]->server[node];
-
-		if (!server_is_up(s))
-			continue;
-		host_review_reads(s->host, may_continue, w);
-		server_wake(s);
-	}
-}
-
-/* Answer the methods access.*.  Return false for all other methods. */
-static bool
-answer_access(struct raftd_conn *c, const struct frame *f)
-{
-	const struct world *w = c->world;
-	const unsigned node = c->server->number;
-	const bool wants_rules = mp_span_eq(f->method, "access.rules");
-	struct mp_buf b = {0};
-
-	if (wants_rules ? w->access[node] == NULL
-			: !mp_span_eq(f->method, "access.denied"))
-		return false;
-	frame_put_ok(&b, f->msgid);
-	if (wants_rules)
-		access_put_rules(&b, w->access[node], w->access_version[node]);
-	else
-		mp_put_nil(&b);
-	link_send(c->end, b.data, b.len);
-	mp_buf_release(&b);
-	return true;
+	if (!server_is_up(s))
+		return;
+	host_review_reads(s->host, may_continue, w);
+	server_wake(s);
 }
 
 /* ---- requests ------------------------------------------------------------ */
@@ -128,6 +107,32 @@ refuse(struct raftd_conn *c, const struct frame *f, const struct wire_error *e)
 	mp_buf_release(&b);
 }
 
+/* Answer the methods access.rules and access.denied.  Return false if not. */
+static bool
+answer_access(struct raftd_conn *c, const struct frame *f)
+{
+	static const struct wire_error unknown = {
+	    .status = WIRE_BUSY, .message = "the rules are not known yet"};
+	const struct access *rules = rule_set_get(rules_of(c));
+	const bool wants_rules = mp_span_eq(f->method, "access.rules");
+	struct mp_buf b = {0};
+
+	if (!wants_rules && !mp_span_eq(f->method, "access.denied"))
+		return false;
+	if (wants_rules && access_is_unknown(rules)) {
+		refuse(c, f, &unknown);
+		return true;
+	}
+	frame_put_ok(&b, f->msgid);
+	if (wants_rules)
+		access_put_rules(&b, rules, rules_of(c)->version);
+	else
+		mp_put_nil(&b);
+	link_send(c->end, b.data, b.len);
+	mp_buf_release(&b);
+	return true;
+}
+
 static void
 handle_frame(struct raftd_conn *c, struct frame *f)
 {
@@ -139,7 +144,7 @@ handle_frame(struct raftd_conn *c, struct frame *f)
 	struct decision d;
 
 	if (c->checked_version != 0 &&
-	    c->checked_version != c->world->access_version[c->server->number])
+	    c->checked_version != rules_of(c)->version)
 		refuse(c, f, &reloaded);
 	else if (decide_is_server(&sender) && answer_access(c, f))
 		return;
@@ -259,8 +264,6 @@ raftd_service_free(struct world *w)
 			access_grants_free(w->raftd_conn[i]->grants);
 		free(w->raftd_conn[i]);
 	}
-	for (unsigned n = 0; n < w->nodes; n++)
-		access_free(w->access[n]);
 	free(w->raftd_conn);
 	w->raftd_conn_count = 0;
 }

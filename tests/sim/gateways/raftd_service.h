@@ -25,8 +25,8 @@ void raftd_service_send(
     void *world, uint64_t conn, const struct piece *, unsigned count);
 /* Return the unread bytes of a connection, times conf.unread_scale. */
 size_t raftd_service_backlog(void *world, uint64_t conn);
-/* Replace the access rules of a node.  Take ownership of them. */
-void raftd_service_reload(struct world *, unsigned node, struct access *);
+/* Apply the new access rules of a server to its connections. */
+void raftd_service_review(struct world *, struct server *);
 /* Close the connections of a server that has stopped. */
 void raftd_service_close_all(struct world *, const struct server *);
 void raftd_service_free(struct world *);

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "raftd/server/clients/access.h"
+#include "tests/sim/gateways/node_rules.h"
 
 #define WHO "cn:stranger"
 #define OWN_KEYS "x/"
@@ -218,12 +218,8 @@ stranger_start(struct world *w)
 {
 	static const char text[] =
 	    WHO " write 1 " OWN_KEYS "\n" WHO " write 1 " OWN_QUEUE "\n";
-	struct access *rules;
 
-	for (unsigned n = 0; n < w->nodes; n++) {
-		if (access_parse(text, strlen(text), &rules, NULL) < 0)
-			abort();
-		raftd_service_reload(w, n, rules);
-	}
+	for (unsigned n = 0; n < w->nodes; n++)
+		node_rules_load_file(w, n, text);
 	task_start(w, "stranger", run_stranger, NULL);
 }

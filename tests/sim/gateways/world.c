@@ -11,6 +11,7 @@
 #include "tests/sim/gateways/kafka/cut_off.h"
 #include "tests/sim/gateways/kafka/workload.h"
 #include "tests/sim/gateways/links.h"
+#include "tests/sim/gateways/node_rules.h"
 #include "tests/sim/gateways/processes.h"
 #include "tests/sim/gateways/raftd_service.h"
 #include "tests/sim/gateways/rights/rights.h"
@@ -55,6 +56,7 @@ static void
 on_server_down(void *ctx, const struct server *s)
 {
 	raftd_service_close_all(ctx, s);
+	node_rules_server_down(ctx, s);
 	/* The gateway processes are children of the process of group 1. */
 	for (int i = 0; i < SERVICE_COUNT && s->sim->group == 1; i++)
 		process_kill(ctx, s->number, (enum service)i);
@@ -105,6 +107,14 @@ world_note_call(
 	for (size_t i = 0; workloads[i] != NULL; i++)
 		if (workloads[i]->called != NULL && w->workload[i] != NULL)
 			workloads[i]->called(w->workload[i], d, call);
+}
+
+void
+world_note_rules(struct world *w, unsigned node, uint64_t version)
+{
+	for (size_t i = 0; workloads[i] != NULL; i++)
+		if (workloads[i]->enforced != NULL && w->workload[i] != NULL)
+			workloads[i]->enforced(w->workload[i], node, version);
 }
 
 void
@@ -268,10 +278,13 @@ world_run(const struct swarm_options *o, unsigned verbose, struct run_result *r)
 	    .send = raftd_service_send,
 	    .backlog = raftd_service_backlog,
 	    .server_down = on_server_down,
-	    .committed = on_commit};
+	    .committed = on_commit,
+	    .after_turn = node_rules_after_turn,
+	    .started = node_rules_started};
 
 	world_open(&w, owner, verbose);
 	processes_init(&w);
+	node_rules_init(&w);
 	world_start_faults(&w);
 	for (size_t i = 0; workloads[i] != NULL; i++)
 		w.workload[i] = workloads[i]->start(&w);
@@ -281,6 +294,7 @@ world_run(const struct swarm_options *o, unsigned verbose, struct run_result *r)
 	processes_free(&w);
 	raftd_service_free(&w);
 	links_free(&w);
+	node_rules_free(&w);
 	for (size_t i = 0; workloads[i] != NULL; i++)
 		workloads[i]->free(w.workload[i]);
 	world_close(&w);

@@ -10,6 +10,7 @@
  *	world_faults.c	faults of nodes and processes, and the operator
  *	links.c		connections that delay messages
  *	raftd_service.c	raftd's end of a connection
+ *	node_rules.c	the access rules in the processes of a node
  *	raftd_client.c	the other end: a model of the client library
  *	processes.c	the process_env of the gateway processes
  *	tasks.c		clients as sequential code
@@ -19,6 +20,7 @@
  *	rights/		clients whose rights change, and the checks of them
  *	watches/	streams of etcd's Watch, in the profile "watches"
  *	calls/		bursts of calls with deadlines, in the profile "calls"
+ *	rules/		stored access rules, in the profile "rules"
  *	jobs/		job queues and their workers, in the profile "jobs"
  *
  * A run has faults for conf.duration_ms.  Then the faults end, and all tasks
@@ -63,6 +65,8 @@ struct workload {
 	/* If not NULL, called when a process begins a call to raftd. */
 	void (*called)(
 	    void *state, struct process *, const struct upstream_call *);
+	/* If not NULL, called when a node starts or changes its stored rules. */
+	void (*enforced)(void *state, unsigned node, uint64_t version);
 };
 #define WORLD_WORKLOADS_MAX 8
 
@@ -77,9 +81,7 @@ struct world {
 	LIST_HEAD(, link) links;
 	struct raftd_conn **raftd_conn; /* by number; NULL: closed */
 	size_t raftd_conn_count, raftd_conn_cap;
-	/* the access rules of each node, or NULL; their version, or 0 */
-	struct access *access[SIM_SERVERS_MAX];
-	uint64_t access_version[SIM_SERVERS_MAX];
+	struct node_rules *rules[SIM_SERVERS_MAX];
 	struct sim_process *process[SIM_SERVERS_MAX][SERVICE_COUNT];
 	LIST_HEAD(, task) tasks;
 	unsigned task_count; /* all that were ever started */
@@ -122,6 +124,7 @@ void world_close(struct world *);
 void world_note_read(struct world *, const struct conn *, struct mp_span);
 void world_note_call(
     struct world *, struct process *, const struct upstream_call *);
+void world_note_rules(struct world *, unsigned node, uint64_t version);
 
 /* Report a violation and end the run, or print an event in a verbose run. */
 #define world_fail(w, ...) sim_fail((w)->group[1], __VA_ARGS__)

@@ -6,6 +6,7 @@
  */
 #include "tests/sim/gateways/world_knobs.h"
 
+#include "tests/sim/gateways/rights/rights.h"
 #include "tests/sim/prng.h"
 
 /* bits of late_methods, see is_often_late() in raftd_client.c */
@@ -204,6 +205,30 @@ world_draw_call_knobs(struct swarm *s, uint64_t seed)
 	s->heavy_callers = ONE_OF(&p, 3, 12, 24);
 	s->call_us = ONE_OF(&p, 0, 500, 5000);
 	s->open_calls_max = ONE_OF(&p, 0, 1, 20);
+}
+
+void
+world_draw_rule_knobs(struct swarm *s, uint64_t seed)
+{
+	struct prng p;
+
+	prng_init(&p, seed, PRNG_WORLD_KNOBS);
+	draw_groups(s, &p);
+	draw_faults(s, &p);
+	draw_disk_faults(s, &p);
+	s->servers = ONE_OF(&p, 1, 3, 3, 3, 3);
+	s->stream_groups = ONE_OF(&p, 1, 1, 2);
+	s->partitions = 1;
+	s->duration_ms = prng_range(&p, 15000, 40000);
+	s->snapshot_entries = ONE_OF(&p, 20, 100, 5000);
+	s->think_us = ONE_OF(&p, 100000, 300000);
+	s->client_timeout_ms = 2000;
+	s->rights_clients = USERS;
+	s->users_ms = ONE_OF(&p, 0, 0, 2000);
+	s->reload_ms = ONE_OF(&p, 0, 0, 5000);
+	s->rules_ms = ONE_OF(&p, 300, 1000, 3000);
+	s->rules_workers = ONE_OF(&p, 0, 4);
+	s->late_policy_ppm = ONE_OF(&p, 0, 100000, 300000);
 }
 
 void

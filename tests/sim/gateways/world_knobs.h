@@ -10,6 +10,7 @@
 void world_draw_knobs(struct swarm *, uint64_t seed);
 void world_draw_watch_knobs(struct swarm *, uint64_t seed);
 void world_draw_call_knobs(struct swarm *, uint64_t seed);
+void world_draw_rule_knobs(struct swarm *, uint64_t seed);
 void world_draw_job_knobs(struct swarm *, uint64_t seed);
 
 #endif

@@ -8,6 +8,7 @@
 
 #include "raftd/kafka/protocol/record_batch.h"
 #include "tests/sim/gateways/kafka/requests.h"
+#include "tests/sim/gateways/node_rules.h"
 #include "tests/sim/gateways/world_faults.h"
 #include "tests/sim/sim_server.h"
 
@@ -326,9 +327,9 @@ run_consumer(struct task *t, void *ctx)
 static void *
 start_cut_off(struct world *w)
 {
-	/* The access files have no rules for the topic. */
+	/* The access rules do not cover the topic. */
 	if (w->conf.servers >= 3 && w->conf.job_workers == 0 &&
-	    w->conf.reload_ms == 0)
+	    !has_access_rules(w))
 		task_start(
 		    w, "consumer of a server that is cut off", run_consumer, w);
 	return NULL;

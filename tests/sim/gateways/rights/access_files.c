@@ -5,11 +5,12 @@
 
 #include <stdio.h>
 
-#include "raftd/server/clients/access.h"
 #include "tests/sim/gateways/processes.h"
 #include "tests/sim/sim_server.h"
 
 #define NODE_DELAY_NS (100 * SIM_MS) /* mean time between two nodes */
+/* The review of a request can hold the guards of two sets of rules. */
+#define RELOAD_STACK_LEN ((size_t)512 * 1024)
 
 struct zones
 access_file_zones(const struct access_file *f, const struct request *q)
@@ -31,20 +32,19 @@ print_rules(FILE *out, const char *who, const char *right, unsigned zones)
 		fprintf(out, "%s %s 1\n", who, right);
 	for (unsigned z = 0; z < ZONES; z++)
 		if (zones >> z & 1)
-			fprintf(
-			    out, "%s %s * %s\n", who, right, zone_prefix(z));
+			fprintf(out, "%s %s * %s\n%s %s 1 jobs/%s\n", who,
+			    right, zone_prefix(z), who, right, zone_prefix(z));
 }
 
-static struct access *
-parse_file(const struct world *w, const struct access_file *f)
+char *
+access_file_print(
+    const struct world *w, const struct access_file *f, size_t number)
 {
-	struct access *rules;
-	struct errtext err;
 	char *text, who[16];
 	size_t len;
 	FILE *out = nonnull(open_memstream(&text, &len));
 
-	fputs("cn:root admin\n", out);
+	fprintf(out, "# %zu\ncn:root admin\n", number);
 	/* the topic, group and transactional IDs of the clients in kafka/ */
 	for (unsigned g = 2; g <= w->groups; g++)
 		for (const char *p = "tgmp"; *p != '\0'; p++)
@@ -59,10 +59,9 @@ parse_file(const struct world *w, const struct access_file *f)
 		print_rules(out, who, "read", f->zones[i].read);
 		print_rules(out, who, "write", f->zones[i].write);
 	}
-	if (fclose(out) != 0 || access_parse(text, len, &rules, &err) < 0)
+	if (fclose(out) != 0)
 		abort();
-	free(text);
-	return rules;
+	return text;
 }
 
 static void
@@ -71,6 +70,7 @@ load_file(struct rights *r, unsigned node, struct access_file f)
 	struct access_files *a = r->files;
 	struct world *w = r->world;
 	const size_t n = a->count[node]++;
+	char *text;
 
 	a->version[node] =
 	    grow_array(a->version[node], &a->cap[node], n, sizeof(f));
@@ -82,12 +82,14 @@ load_file(struct rights *r, unsigned node, struct access_file f)
 	if (w->conf.reload_ms == 0)
 		return;
 	world_log(w, "n%u loads version %zu of the access file", node + 1, n);
-	raftd_service_reload(w, node, parse_file(w, &f));
+	text = access_file_print(w, &f, n);
+	node_rules_load_file(w, node, text);
+	free(text);
 	processes_reload(w, node);
 }
 
-static struct zones
-draw_zones(struct prng *p, unsigned client)
+struct zones
+access_file_draw_zones(struct prng *p, unsigned client)
 {
 	struct zones z = {0};
 
@@ -123,7 +125,7 @@ run_reloads(struct task *t, void *ctx)
 
 		task_sleep(
 		    t, prng_below(&t->prng, 2 * w->conf.reload_ms * SIM_MS));
-		f.zones[i] = draw_zones(&t->prng, i);
+		f.zones[i] = access_file_draw_zones(&t->prng, i);
 		for (unsigned n = 0; n < w->nodes && task_continues(t); n++) {
 			rights_alert(r, t);
 			task_sleep(t, prng_exp(&t->prng, NODE_DELAY_NS));
@@ -143,12 +145,13 @@ access_files_start(struct rights *r)
 
 	r->files = nonnull(calloc(1, sizeof(*r->files)));
 	for (unsigned i = 0; i <= USERS; i++)
-		f.zones[i] = draw_zones(&w->prng, i);
+		f.zones[i] = access_file_draw_zones(&w->prng, i);
 	f.zones[STEADY_USER].write = ALL_ZONES;
 	if (w->conf.reload_ms == 0)
 		f.zones[EVERYBODY].write = ALL_ZONES | EVERY_KEY;
 	else
-		task_start(w, "reloader", run_reloads, r);
+		task_start_with_stack(
+		    w, "reloader", run_reloads, r, RELOAD_STACK_LEN);
 	for (unsigned n = 0; n < w->nodes; n++)
 		load_file(r, n, f);
 }

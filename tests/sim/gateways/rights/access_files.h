@@ -28,6 +28,10 @@ struct access_files {
  */
 void access_files_start(struct rights *);
 void access_files_free(struct access_files *);
+struct zones access_file_draw_zones(struct prng *, unsigned client);
+/* Return the text, whose first line has the number.  The caller frees it. */
+char *access_file_print(
+    const struct world *, const struct access_file *, size_t number);
 /* Return the rights of the request's client.  Writing includes reading. */
 struct zones access_file_zones(
     const struct access_file *, const struct request *);

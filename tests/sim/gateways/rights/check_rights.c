@@ -9,6 +9,7 @@
 #include "tests/sim/gateways/processes.h"
 #include "tests/sim/gateways/rights/access_files.h"
 #include "tests/sim/gateways/rights/ledger.h"
+#include "tests/sim/gateways/rules/check_rules.h"
 #include "tests/sim/sim_server.h"
 
 /* The entries and the time in which a request may have been decided. */
@@ -27,7 +28,7 @@ fail(const struct rights *r, const struct request *q, const char *what)
 {
 	static const char *const kinds[REQUEST_KINDS] = {"read", "watch", "put",
 	    "transaction", "delete", "grant", "show", "renewal", "revoke",
-	    "lock"};
+	    "lock", "job"};
 	static const char *const apis[] = {"etcd", "curl", "raftd", "kafka"};
 
 	world_fail(r->world,
@@ -53,6 +54,7 @@ needs_of(const struct request *q)
 	case REQUEST_TXN:
 		return (struct zones){1u << q->other_zone, zone};
 	case REQUEST_LOCK:
+	case REQUEST_TAKE:
 		return (struct zones){zone, zone};
 	default:
 		return (struct zones){0, 0};
@@ -116,6 +118,27 @@ file_allows(const struct access_file *f, const struct request *q,
 
 /* ---- windows ------------------------------------------------------------- */
 
+/* Return the decisions of the stored rules that the node may have used. */
+static unsigned
+decide_stored(const struct rights *r, const struct request *q,
+    const struct window *w, struct zones need, unsigned held)
+{
+	const struct moment *m = r->ledger->moment;
+	const uint64_t oldest = check_rules_oldest(r, q->node, w->since_ns);
+	unsigned decisions = 0;
+
+	for (uint64_t i = r->ledger->last;;
+	     i = ledger_find(r->ledger, m[i].rules_rev) - 1) {
+		const struct access_file *f = check_rules_at(r, i);
+
+		decisions |= f == NULL || file_allows(f, q, need, held)
+				 ? MAY_ALLOW
+				 : MAY_DENY;
+		if (m[i].rules_rev == m[oldest].rules_rev)
+			return decisions;
+	}
+}
+
 /* Return the decisions if the lease has the zones `held`. */
 static unsigned
 decide_with_lease(const struct rights *r, const struct request *q,
@@ -123,7 +146,7 @@ decide_with_lease(const struct rights *r, const struct request *q,
 {
 	const struct access_file *file = r->files->version[q->node];
 	struct zones need = needs_of(q);
-	unsigned table = 0, files = 0;
+	unsigned table = 0, files = 0, stored;
 
 	need.read |= w->revealed;
 	for (uint64_t i = w->first; i <= w->last; i++)
@@ -136,7 +159,9 @@ decide_with_lease(const struct rights *r, const struct request *q,
 	     n-- > 0 && file[n].replaced_ns >= w->since_ns;)
 		files |=
 		    file_allows(&file[n], q, need, held) ? MAY_ALLOW : MAY_DENY;
-	return (table & files & MAY_ALLOW) | ((table | files) & MAY_DENY);
+	stored = decide_stored(r, q, w, need, held);
+	return (table & files & stored & MAY_ALLOW) |
+	       ((table | files | stored) & MAY_DENY);
 }
 
 static unsigned
@@ -209,13 +234,16 @@ check_request_start(struct rights *r, struct request *q)
 	const struct server *s = r->world->group[1]->server[q->node];
 	struct process *gateway =
 	    process_find(r->world, q->node, SERVICE_GATEWAY);
+	const uint64_t kafka_rules = process_kafka_rules(r->world, q->node);
 
 	q->began_ns = r->world->now;
 	q->committed = r->ledger->last;
 	q->applied = node_applied(r, q->node);
 	q->life = s->life;
 	q->watched = q->rev;
-	q->kafka_rules = process_kafka_rules(r->world, q->node);
+	q->kafka_ns = kafka_rules != 0
+			  ? node_rules_began_ns(r->world, q->node, kafka_rules)
+			  : q->began_ns;
 	if (gateway != NULL)
 		q->gateway_table =
 		    ledger_find(r->ledger, gateway_of(gateway)->auth.table_rev);
@@ -272,10 +300,25 @@ window_of_refusal(const struct rights *r, const struct request *q)
 		w.first = oldest_applied(r, q);
 	if (is_local(q))
 		w.first = q->gateway_table;
-	if (q->api == API_KAFKA && q->kafka_rules > 0)
-		w.since_ns =
-		    r->files->version[q->node][q->kafka_rules - 1].loaded_ns;
+	if (q->api == API_KAFKA)
+		w.since_ns = q->kafka_ns;
 	return w;
+}
+
+/* Count the waits that a change of the stored rules has ended. */
+static void
+mark_ended_wait(const struct rights *r, const struct request *q)
+{
+	const struct access_file *then = check_rules_at(r, q->committed);
+
+	if (then == check_rules_at(r, r->ledger->last) ||
+	    (then != NULL && !file_allows(then, q, needs_of(q), 0)))
+		return;
+	if (q->kind == REQUEST_TAKE)
+		mark(MARK_RULES_WORKER_ENDED);
+	else if (q->kind == REQUEST_WATCH)
+		mark(q->api == API_KAFKA ? MARK_RULES_FETCH_ENDED
+					 : MARK_RULES_WATCH_ENDED);
 }
 
 void
@@ -287,6 +330,7 @@ check_request_denied(struct rights *r, struct request *q)
 	start.first = start.last = q->committed;
 	q->is_denied = true;
 	mark(MARK_RIGHTS_DENIED);
+	mark_ended_wait(r, q);
 	if (decide(r, q, &start) & MAY_ALLOW) {
 		const struct moment *then = &r->ledger->moment[q->committed];
 
@@ -412,6 +456,18 @@ check_fetched_record(struct rights *r, struct request *q, uint64_t id)
 		w.since_ns = put->began_ns;
 	if (q->has_login && put->committed > w.first)
 		w.first = put->committed;
+	check_revealed(r, q, (struct revealed){0, 0}, w);
+}
+
+void
+check_taken_job(struct rights *r, struct request *q, uint64_t sent_ns)
+{
+	struct window w = window_of(r, q);
+
+	if (sent_ns != 0)
+		mark(MARK_RULES_JOB_TAKEN);
+	if (sent_ns > w.since_ns)
+		w.since_ns = sent_ns;
 	check_revealed(r, q, (struct revealed){0, 0}, w);
 }
 

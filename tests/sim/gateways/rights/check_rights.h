@@ -7,9 +7,10 @@
  * state of their node.
  *
  * The access file of the node must allow a request at some time since its
- * start.  For an event, that time is not before the commit of the change.
+ * start.  For an event, that time is not before the commit of the change.  The
+ * same holds for the stored rules that the node may enforce, see check_rules.h.
  *
- * A refusal is wrong if both have allowed the request all the time.  A
+ * A refusal is wrong if all have allowed the request all the time.  A
  * gateway process can also refuse by the copy that it had at the start.
  */
 #ifndef TESTS_SIM_GATEWAYS_RIGHTS_CHECK_RIGHTS_H
@@ -36,6 +37,8 @@ void check_request_revoked(struct rights *, struct request *);
 void check_watch_event(struct rights *, struct request *, struct revealed);
 /* A Fetch has returned the record of the request `id`. */
 void check_fetched_record(struct rights *, struct request *, uint64_t id);
+/* A worker has got a job that was sent at this time, or none if it is 0. */
+void check_taken_job(struct rights *, struct request *, uint64_t sent_ns);
 /* Return true if the watch lacks an event of the entries up to `index`. */
 bool watch_is_behind(
     const struct rights *, const struct request *, uint64_t index);

@@ -129,6 +129,16 @@ read_users(const struct ledger *l, struct users *t)
 	mp_buf_release(&b);
 }
 
+static void
+read_rules(const struct ledger *l, struct moment *m)
+{
+	struct mp_span text = {};
+
+	m->rules_rev = kv_ops.keys->access(l->store, &text);
+	if (m->rules_rev != 0)
+		m->rules_number = strtoul((const char *)text.p + 1, NULL, 10);
+}
+
 /* ---- keys and locks ------------------------------------------------------ */
 
 static struct item
@@ -241,6 +251,7 @@ ledger_apply(struct ledger *l, struct fsm_command *c, struct mp_span payload,
 	m.users_rev = kv_ops.guards->auth_rev(l->store);
 	if (m.users_rev != before->users_rev)
 		read_users(l, &m.users);
+	read_rules(l, &m);
 	read_items(l, &m, false);
 	read_items(l, &m, true);
 	m.changed = find_differences(&m, before) | find_differences(before, &m);

@@ -38,6 +38,8 @@ struct item {
 struct moment {
 	uint64_t rev, committed_ns;
 	uint64_t users_rev;
+	uint64_t rules_rev;  /* of the stored access rules; 0: none */
+	size_t rules_number; /* from the first line of their text */
 	struct users users;
 	struct item *item;
 	size_t item_count;

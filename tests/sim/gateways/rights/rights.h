@@ -3,7 +3,8 @@
  *
  * The keys and locks belong to three zones, each with its own prefix.  Rights
  * are granted per zone, by the table of users (raftkit-etcd-auth(7)) and by the
- * access file of each node (raftd.access(5)).
+ * access file of each node (raftd.access(5)).  rules/check_rules.h adds the
+ * rules that the cluster stores.
  *
  *	ledger.c		the state of group 1 after each committed entry
  *	access_files.c		the access file of each node, and its reloads
@@ -52,6 +53,7 @@ enum request_kind {
 	REQUEST_RENEW,
 	REQUEST_REVOKE,
 	REQUEST_LOCK,
+	REQUEST_TAKE, /* wait for a job, see rules/workers.c */
 	REQUEST_KINDS
 };
 
@@ -81,9 +83,10 @@ struct request {
 	uint64_t committed; /* index of the last committed entry */
 	uint64_t applied;   /* the same for the state of the node */
 	uint64_t
-	    gateway_table;    /* the entry of the gateway's copy of the users */
-	uint64_t kafka_rules; /* see process_kafka_rules() */
-	uint32_t life;	      /* of the node's server */
+	    gateway_table; /* the entry of the gateway's copy of the users */
+	uint64_t
+	    kafka_ns;  /* since when raftd-kafka's copy of the rules holds */
+	uint32_t life; /* of the node's server */
 
 	bool is_denied, is_applied;
 	bool has_ended;	  /* the server has ended the watch */
@@ -101,6 +104,7 @@ struct rights {
 	struct world *world;
 	struct ledger *ledger;
 	struct access_files *files;
+	struct stored_history *stored;
 	struct request **request;
 	size_t request_count, request_cap;
 	struct task *client[USERS]; /* NULL: not running */
@@ -115,6 +119,9 @@ struct rights {
 };
 
 extern const struct workload rights_workload;
+
+/* Record a copy of a request that is about to be sent, and return the copy. */
+struct request *rights_start_request(struct rights *, const struct request *);
 
 /* Return the prefix of a zone. */
 static inline const char *

@@ -12,6 +12,7 @@
 #include "tests/sim/gateways/rights/check_rights.h"
 #include "tests/sim/gateways/rights/ledger.h"
 #include "tests/sim/gateways/rights/send_request.h"
+#include "tests/sim/gateways/rules/check_rules.h"
 #include "tests/sim/sim_server.h"
 
 #define KEYS_PER_ZONE 2
@@ -54,8 +55,12 @@ draw_zone(struct client *c, const struct request *q)
 	const struct access_file *f =
 	    &a->version[q->node][a->count[q->node] - 1];
 	unsigned zones = access_file_zones(f, q).write;
+	const struct access_file *stored =
+	    check_rules_at(c->rights, c->rights->ledger->last);
 	uint64_t weight[ZONES];
 
+	if (stored != NULL)
+		zones &= access_file_zones(stored, q).write;
 	if (q->api < API_RAFTD && t->secret != 0)
 		zones &= t->user[c->user].zones.write;
 	for (unsigned z = 0; z < ZONES; z++)
@@ -105,8 +110,8 @@ draw_request(struct client *c, enum request_kind kind)
 
 /* ---- send requests ------------------------------------------------------- */
 
-static struct request *
-start_request(struct rights *r, const struct request *draft)
+struct request *
+rights_start_request(struct rights *r, const struct request *draft)
 {
 	struct request *q = nonnull(malloc(sizeof(*q)));
 
@@ -128,7 +133,7 @@ start_request(struct rights *r, const struct request *draft)
 static uint64_t
 send_request(struct client *c, const struct request *draft)
 {
-	struct request *q = start_request(c->rights, draft);
+	struct request *q = rights_start_request(c->rights, draft);
 
 	return q->api == API_RAFTD ? raftd_request(c->rights, c->task, q)
 				   : gateway_request(c->rights, c->task, q);
@@ -177,10 +182,12 @@ make_request(struct client *c)
 	struct request q = draw_request(c,
 	    (enum request_kind)prng_weighted(c->prng, weight, REQUEST_KINDS));
 	const bool may_attach = q.kind == REQUEST_PUT || q.kind == REQUEST_TXN;
+	/* The ledger does not know the leases of jobs. */
+	const bool guesses = r->world->conf.rules_workers == 0;
 
 	if (q.kind > REQUEST_GRANT ||
 	    (may_attach && prng_below(c->prng, 3) == 0))
-		q.lease = r->newest_lease + ONE_OF(c->prng, 0, 0, 0, 1);
+		q.lease = r->newest_lease + ONE_OF(c->prng, 0, 0, 0, guesses);
 	if (q.kind == REQUEST_READ) {
 		q.is_stale = prng_below(c->prng, 2) == 0;
 		if (prng_below(c->prng, 3) == 0)
@@ -244,7 +251,7 @@ run_watcher(struct task *t, void *ctx)
 
 		draft.rev = rev > 4 ? rev - prng_below(c.prng, 4) : 1;
 		r->watched_zone[c.user] = draft.zone;
-		q = start_request(r, &draft);
+		q = rights_start_request(r, &draft);
 		if (!(q->api == API_RAFTD ? raftd_watch(r, t, q, until)
 					  : gateway_watch(r, t, q, until)))
 			world_fail(w,
@@ -271,7 +278,7 @@ run_kafka_client(struct task *t, void *ctx)
 		q.node = draw_node(&c);
 		q.zone = draw_zone(&c, &q);
 		kafka_choose_node(r, t, &q);
-		kafka_send_request(r, t, start_request(r, &q));
+		kafka_send_request(r, t, rights_start_request(r, &q));
 	}
 }
 
@@ -288,8 +295,8 @@ use_kafka_login(struct client *c, struct request q)
 	while (is_open && task_continues(c->task)) {
 		q.kind = (enum request_kind)ONE_OF(
 		    c->prng, REQUEST_READ, REQUEST_WATCH, REQUEST_PUT);
-		is_open =
-		    kafka_send_on(r, &k, start_request(r, &q)) == KAFKA_NONE;
+		is_open = kafka_send_on(r, &k, rights_start_request(r, &q)) ==
+			  KAFKA_NONE;
 		task_think(c->task);
 	}
 	kafka_client_release(&k);
@@ -339,8 +346,9 @@ start_clients(struct world *w)
 	r = nonnull(calloc(1, sizeof(*r)));
 	r->world = w;
 	r->ledger = ledger_new();
-	r->newest_lease = 1;
+	r->newest_lease = w->conf.rules_workers == 0 ? 1 : UINT32_MAX;
 	access_files_start(r);
+	check_rules_start(r);
 	if (prng_below(&w->prng, 3) == 0)
 		task_start(w, "starter of the spare", start_spare, w);
 	if (w->conf.users_ms != 0)
@@ -348,7 +356,7 @@ start_clients(struct world *w)
 	for (unsigned i = 0; i < w->conf.rights_clients && i < USERS; i++) {
 		task_start(w, "client", run_client, r);
 		task_start(w, "watcher", run_watcher, r);
-		if (w->conf.reload_ms != 0)
+		if (has_access_rules(w))
 			task_start(w, "Kafka client", run_kafka_client, r);
 		if (has_kafka_logins(w))
 			task_start(w, "Kafka user", run_kafka_user, r);
@@ -363,6 +371,12 @@ on_commit(void *state, struct fsm_command *c, struct mp_span payload)
 }
 
 static void
+on_enforced(void *state, unsigned node, uint64_t version)
+{
+	check_rules_enforced(state, node, version);
+}
+
+static void
 free_clients(void *state)
 {
 	struct rights *r = state;
@@ -373,9 +387,12 @@ free_clients(void *state)
 		free(r->request[id]);
 	free(r->request);
 	access_files_free(r->files);
+	check_rules_free(r->stored);
 	ledger_free(r->ledger);
 	free(r);
 }
 
-const struct workload rights_workload = {
-    .start = start_clients, .free = free_clients, .committed = on_commit};
+const struct workload rights_workload = {.start = start_clients,
+    .free = free_clients,
+    .committed = on_commit,
+    .enforced = on_enforced};

@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "raftd/fsm/kv/kv.h"
-#include "raftd/server/clients/access.h"
 #include "tests/sim/gateways/processes.h"
 #include "tests/sim/gateways/rights/http_client.h"
 #include "tests/sim/gateways/watches/watches.h"
@@ -162,8 +161,6 @@ run_writer(struct task *t, void *ctx)
 static void
 load_rules(const struct watch_history *h)
 {
-	struct access *rules;
-	struct errtext err;
 	char text[256] = "cn:root admin\n" TRUSTED_NAME " read 1 z\n";
 	size_t len = strlen(text);
 
@@ -172,9 +169,7 @@ load_rules(const struct watch_history *h)
 			len += (size_t)snprintf(text + len, sizeof(text) - len,
 			    WATCHER_NAME " read 1 %s\n", zone_prefix(z));
 	for (unsigned n = 0; n < h->world->nodes; n++) {
-		if (access_parse(text, len, &rules, &err) < 0)
-			abort();
-		raftd_service_reload(h->world, n, rules);
+		node_rules_load_file(h->world, n, text);
 		processes_reload(h->world, n);
 	}
 }
