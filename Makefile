@@ -7,7 +7,7 @@
 # tests, each file with a main() is a program, and the other files of the folder
 # are linked into it.  A program built from main.c is named after its folder.
 #
-#	make [CC=clang] [SAN=address,undefined] [V=1] [WERROR=1] [TARGET]
+#	make [CC=clang] [SAN=address,undefined] [LTO=1] [V=1] [WERROR=1] [TARGET]
 #
 #	all		the programs and libraftkit (the default)
 #	deps		install the packages of Debian or Ubuntu for the build,
@@ -23,6 +23,8 @@
 #	format		format the C files with clang-format
 #	demo		show how a cluster survives the loss of its leader
 #	install uninstall	[DESTDIR= PREFIX=/usr/local LIBDIR=lib]
+#			install has its own build with link-time optimization;
+#			with LTO= it installs the build of `all`
 #	deb		build the packages for Debian in .build/deb
 #	static		build a raftctl that needs only glibc, to copy elsewhere
 #	unit script crash cli interop cluster	run one layer of the tests
@@ -43,6 +45,9 @@ DESTDIR =
 FUZZ =
 # The build for the fuzzers can run all other tests, too.
 SAN = $(if $(FUZZ),address$(,)undefined)
+# Link-time optimization, only with gcc.  It makes each link slow, so it is the
+# default only for an installation that no other goal shares its build with.
+LTO = $(if $(filter-out clean deps deps-% install,$(MAKECMDGOALS))$(SAN),,$(filter install,$(MAKECMDGOALS)))
 # The second number is the highest feature level, see raftkit-upgrades(7).
 # bin/raftlab has a copy.  tests/cli/project/test_version.sh checks both.
 VERSION = 1.17.0
@@ -63,7 +68,7 @@ GCC_VERSION = 16
 CLANG_VERSION = 22
 # gcc-16 and clang-22 use the folders of gcc and clang.
 VARIANT := $(patsubst gcc-$(GCC_VERSION),gcc,$(patsubst clang-$(CLANG_VERSION),clang,$(notdir $(CC))))
-VARIANT := $(VARIANT)$(if $(SAN),-$(subst $(,),-,$(SAN)))$(if $(FUZZ),-fuzz)
+VARIANT := $(VARIANT)$(if $(SAN),-$(subst $(,),-,$(SAN)))$(if $(FUZZ),-fuzz)$(if $(LTO),-lto)
 B := .build/$(VARIANT)
 
 # Compile on all processors, unless this make or its caller has -j.  Other goals
@@ -123,9 +128,14 @@ SANITIZE = $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all)
 COVERAGE = $(if $(FUZZ),-fsanitize=fuzzer-no-link)
 CPPFLAGS_ALL = -I. -D_GNU_SOURCE -DRAFTKIT_VERSION='"$(VERSION)"' \
 	$(CPPFLAGS)$(if $(SAN), -DSANITIZED)
+FLTO = $(if $(LTO),$(if $(IS_GCC),-flto=auto))
+# ar needs the plugin of the same compiler to list the symbols of such objects.
+AR_PLUGIN = $(call once,AR_PLUGIN,$(if $(FLTO),--plugin \
+	"$(dir $(shell $(SHELL_CC) -print-prog-name=lto-wrapper))liblto_plugin.so"))
 CFLAGS_ALL = $(LANGUAGE_FLAGS) $(WARN) $(OPT) $(COPY) -pthread -MMD -MP \
-	$(SANITIZE) $(COVERAGE) $(CFLAGS)
-LDFLAGS_ALL = -pthread $(BIND_NOW) $(SANITIZE) $(LDFLAGS)
+	$(FLTO) $(SANITIZE) $(COVERAGE) $(CFLAGS)
+LDFLAGS_ALL = -pthread $(BIND_NOW) $(SANITIZE) $(LDFLAGS) \
+	$(if $(FLTO),$(FLTO) $(OPT) $(COPY) $(CFLAGS))
 # The name of msgpack-c depends on its version.
 MSGPACK = $(call once,MSGPACK,$(if $(filter /%,$(shell \
 	$(SHELL_CC) -print-file-name=libmsgpack-c.so)),-lmsgpack-c,-lmsgpackc))
@@ -417,7 +427,7 @@ say = $(if $(V),,@echo "$(1)")
 define lib_rule
 $(call lib_of,$(1)): $(call obj_of,$(call src_of,$(1))) $(call lib_of,$(1)).list
 	@rm -f $$@
-	@ar qcs $$@ $$(filter %.o,$$^)
+	@ar $$(AR_PLUGIN) qcs $$@ $$(filter %.o,$$^)
 $(call lib_of,$(1)).list: FORCE | $(B)/flags
 	@mkdir -p $$(@D)
 	@$$(call update,$(sort $(call src_of,$(1))))
@@ -706,7 +716,9 @@ LIB_ROOT = $(DESTDIR)$(PREFIX)/$(LIBDIR)
 REMOVE_OTHER_LIBRARIES = for f in "$(LIB_ROOT)"/$(SONAME).*; do \
 	[ "$${f$(HASH)$(HASH)*/}" = $(LIBRARY) ] || rm -f "$$f" || exit 1; done
 
+# After `sudo make install`, the owner of the source must be able to clean.
 install: all
+	$(if $(LTO),[ "$$(id -u)" != 0 ] || chown -hR --reference=. $(B))
 	install -d "$(DESTDIR)$(PREFIX)/bin"
 	install -m 755 $(PROGS_BUILT) bin/raftlab "$(DESTDIR)$(PREFIX)/bin"
 	sed -i 's/^version=.*/&$(COMMIT:%=+%)/' "$(DESTDIR)$(PREFIX)/bin/raftlab"

@@ -248,7 +248,7 @@ else
 	    "no right to make a device"
 fi
 
-ok "make install succeeds" make -s -C "$top" install \
+ok "make install succeeds" make -s -C "$top" install LTO= \
     DESTDIR="$T/root" PREFIX=/usr
 share=$T/root/usr/share
 for f in bash-completion/completions/raftctl zsh/site-functions/_raftctl \

@@ -12,7 +12,7 @@
 # Use the finished build as it is, whatever its compiler and flags.
 make_files() { # TARGET
 	MAKEFLAGS= make -s -C "$top" -o all "$1" B="${build#"$top/"}" \
-	    DESTDIR="$T/root" PREFIX=/opt/raftkit
+	    DESTDIR="$T/root" PREFIX=/opt/raftkit LTO=
 }
 ok "make install succeeds" make_files install || end
 prefix=$T/root/opt/raftkit

@@ -412,7 +412,7 @@ find_planted
 
 if [ "$build" = "$top/.build/gcc" ]; then
 	ok "make install succeeds" make -s -C "$top" install DESTDIR="$T/inst" \
-	    PREFIX=/opt/raftkit
+	    PREFIX=/opt/raftkit LTO=
 	for p in raftd raftctl raftwal raftlab; do
 		ok "the installed $p runs" \
 		    "$T/inst/opt/raftkit/bin/$p" --version

@@ -39,7 +39,7 @@ fi
 # Use the finished build as it is, whatever its compiler and flags.
 make_files() { # TARGET
 	MAKEFLAGS= make -r -s -C "$top" -o all "$1" B="${build#"$top/"}" \
-	    DESTDIR="$T/root" PREFIX=/opt
+	    DESTDIR="$T/root" PREFIX=/opt LTO=
 }
 other_versions() {
 	touch root/opt/lib/libraftkit.so.1.0.0 root/opt/lib/libraftkit.so.1.999.0 \

@@ -37,7 +37,7 @@ if ! DEBIAN_FRONTEND=noninteractive chroot "$root" sh -c \
 	no_service "apt-get: $(tail -n 1 "$T/apt")"
 fi
 ok "make install installs into the Debian root directory" \
-    make -s -C "$top" install DESTDIR="$root" PREFIX=/usr/local
+    make -s -C "$top" install LTO= DESTDIR="$root" PREFIX=/usr/local
 
 debian_boot "$root" "$top/tests/cluster/server/service.sh" 600 >"$T/boot" 2>&1
 if [ ! -s "$root/out" ]; then

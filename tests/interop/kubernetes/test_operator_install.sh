@@ -13,7 +13,7 @@ own_network -m "Kubernetes"
 # ---- the installed files ----------------------------------------------------
 
 ok "make install succeeds" env MAKEFLAGS= make -s -C "$top" -o all install \
-    DESTDIR="$T/root" PREFIX=/usr
+    LTO= DESTDIR="$T/root" PREFIX=/usr
 files=$T/root/usr/share/raftkit/kubernetes
 like "install.yaml begins with the safe way to remove the operator" \
     "$(sed '/^[^#]/,$d' "$files/install.yaml")" '*delete -f controller.yaml*'
