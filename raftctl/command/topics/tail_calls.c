@@ -14,7 +14,7 @@
 
 #include "raftctl/lib/base/event_loop.h"
 
-#define WINDOW_FIRST 8
+#define WINDOW_FIRST 4
 #define WINDOW_MAX 256
 #define WINDOW_GROWTH 4
 #define HELD_LEN_MAX (4u << 20) /* besides the first answer of a batch */
@@ -161,13 +161,13 @@ must_repeat(struct tail *t, struct part_calls *calls, const struct part_call *c)
 		return true;
 	if (c->answer.status == WIRE_OK || calls->ignores_errors)
 		return false;
-	if (c == c->batch->call)
-		return tail_wait_for_retry(t, c->answer.status);
-	if (!wire_status_info(c->answer.status)->retry)
-		return false;
-	/* It may have waited too long for the other calls. */
-	calls->window = 1;
-	return true;
+	if (wire_status_info(c->answer.status)->retry) {
+		calls->window = 1;
+		/* It may only have waited too long for the other answers. */
+		if (c->batch->answers > 0)
+			return true;
+	}
+	return tail_wait_for_retry(t, c->answer.status);
 }
 
 /* Handle the answers.  Move *next back if a call must be repeated. */
