@@ -68,7 +68,7 @@ int cli_main(const struct command *commands,
     const struct command_subject *subjects,
     const struct command_examples *examples, int argc, char **argv);
 /*
- * Run a line of a shell with the settings of *shell, and return its exit status.
+ * Run a line of a shell with the settings of *shell, and return its status.
  * argv[0] is the name of the program.  Options in argv override the settings.
  * The command uses *line, and leaves its connection to kept_connection.h.  Most
  * commands change global variables, and therefore need a child process.

@@ -72,7 +72,7 @@ struct watch {
 	 * should continue, else the exit status.  This may be NULL if there is
 	 * a print_change(). */
 	int (*handle_change)(struct watch *, json_t *event);
-	/* Print the change in `raw` instead of handle_change(), without a flush.
+	/* Print the change in `raw` instead of handle_change(); do not flush.
 	 * A listed key is a record instead of an event.  This may be NULL. */
 	void (*print_change)(struct watch *, bool is_listed);
 	/* Like handle_change(), but for changes in a topic that are not new
