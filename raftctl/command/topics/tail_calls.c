@@ -126,11 +126,10 @@ await_batch(struct tail *t, const struct part_calls *calls, struct batch *b)
 	if (b->open == 0)
 		return -1;
 	(void)evtimer_assign(&timer, t->base, late_cb, &is_late);
-	if (calls->pause != NULL)
-		(void)event_loop_set_timer(&timer, PAUSE_MS);
+	(void)event_loop_set_timer(&timer, PAUSE_MS);
 	while (b->open > 0) {
 		tail_run_loop(t);
-		if (is_late)
+		if (is_late && calls->pause != NULL)
 			status = calls->pause(t);
 		is_late = false;
 		if (status >= 0 || b->received_len > HELD_LEN_MAX)
