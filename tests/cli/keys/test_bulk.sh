@@ -22,8 +22,10 @@ proxy() { # FAULT
 	wait_for 30 test -S "${far#unix:}"
 }
 as_keys() { # PREFIX [FIELDS]
-	awk -v p="$1" -v more="${2-}" \
-	    '{ printf "{\"key\":\"%s%06d\",\"value\":\"%s\"%s}\n", p, NR, $0, more }'
+	awk -v p="$1" -v more="${2-}" '{
+		printf "{\"key\":\"%s%06d\",\"value\":\"%s\"%s}\n",
+		    p, NR, $0, more
+	}'
 }
 # Print how many keys exist, and if each was written once, in their order.
 history_of() { # PREFIX
@@ -55,13 +57,14 @@ for fault in swap lose mute; do
 	as_keys $fault/ <few >keys
 	raftctl -s "$far" import keys
 	is "import stores each key once and in order after a $fault" \
-	    "$? $(grep -cx $fault "$seen") $(history_of $fault/)" "0 1 3000 true"
+	    "$? $(grep -cx $fault "$seen") $(history_of $fault/)" \
+	    "0 1 3000 true"
 done
 
 proxy end
 must_fail "append exits with 3 if a round has an unknown outcome" 3 \
     raftctl -t 8s -s "$far" append end <lines
-sed -n 's/.* \([0-9]*\) lines were appended.* to \([0-9]*\) is unknown/\1 \2/p' \
+sed -n 's/.* \([0-9]*\) lines were.* to \([0-9]*\) is unknown/\1 \2/p' \
     "$T/err" >range
 read -r least most <range
 stored=$(raftctl ls --count end/)
@@ -78,7 +81,8 @@ for size in 70000 700000; do
 	    '*3000 lines were appended; line 3001 and later lines are missing'
 	is "it stores no later line" "$(entries_of a$size)" "$(cksum <few)"
 	{ as_keys i$size/ <bad | head -n 3500; echo invalid; } >keys
-	must_fail "import stops at a value of $size bytes" 64 raftctl import keys
+	must_fail "import stops at a value of $size bytes" 64 \
+	    raftctl import keys
 	like "it reports where to continue" "$(cat "$T/err")" \
 	    '*3000 keys were stored; keys on line 3001 and later may be missing'
 	is "it stores no later key" "$(history_of i$size/)" "3000 true"
@@ -93,7 +97,8 @@ is "import compares a repeated key with its earlier value" \
 head -n 5000 lines | as_keys leased/ ',"lease":"7","remaining_ms":900000' |
     raftctl import
 is "keys of one lease fill a new lease before they get another" \
-    "$(raftctl ls -j leased/ | jq -sc 'group_by(.lease) | map(length) | sort')" \
+    "$(raftctl ls -j leased/ |
+    jq -sc 'group_by(.lease) | map(length) | sort')" \
     '[904,4096]'
 
 mkfifo input
@@ -108,7 +113,9 @@ ok "it stores the rest at the end" wait_for 60 has_keys slow/ 300
 
 # The large values come first in a round of many reads.
 yes "$(printf %30000s x)" | head -n 400 | as_keys wide/b | raftctl import
-{ head -n 2048 lines | as_keys wide/a; head -n 2048 lines | as_keys wide/b; } >keys
+for prefix in wide/a wide/b; do
+	head -n 2048 lines | as_keys $prefix
+done >keys
 is "import replaces long values that follow many short ones" \
     "$(raftctl -j import keys | jq -c '[.added, .changed]')" '[3696,400]'
 
