@@ -50,7 +50,7 @@ class Relay:
         global is_armed
         if message[0] == 0:
             print(message[2], flush=True)
-        if not is_armed or message[0] != 0 or "if_seq" not in message[3][-1]:
+        if not is_armed or b"\xa6if_seq" not in data:
             self.server.write(data)
         elif not self.held:
             self.held = data
