@@ -18,6 +18,7 @@
  *		result of a job counts for the lead of its queue.  A value that
  *		a put keeps counts for the limit of a transaction's reads.
  *		Group 1 stores access rules.
+ *		A write can depend on an earlier one of its session.
  *
  * Each new method, option or transaction keyword needs the last level.  The
  * tables in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c of
@@ -38,6 +39,7 @@
 #define FSM_LEVEL_EXEMPT 17  /* see stream_is_exempt() */
 #define FSM_LEVEL_KEEP 17    /* option keep_ms of stream.commit */
 #define FSM_LEVEL_KEPT 17    /* option keep_value in a transaction */
+#define FSM_LEVEL_ORDER 17   /* option if_seq */
 #define FSM_LEVEL_RESULTS 17 /* see raftd/fsm/kv/entry_ids.c */
 /*
  * The floor has not changed a stream group, so its state omits that level.  At
