@@ -235,8 +235,8 @@ node_rules_after_turn(void *world, struct server *s)
 		world_log(w, "n%u enforces the rules of revision %" PRId64,
 		    s->number + 1, (int64_t)n->rules[1].stored_version);
 		enforce(n, 1);
-		world_note_rules(w, s->number, n->rules[1].stored_version);
 	}
+	world_note_rules(w, s->number, n->rules[1].stored_version);
 	if (et.text[0] != '\0')
 		world_fail(w, "rules: invalid stored rules: %s", et.text);
 	policy_pack(&n->policy, s->host, &n->rules[1]);
@@ -272,7 +272,6 @@ node_rules_started(void *world, struct server *s)
 	if (s->sim->group == 1) {
 		reset_rules(n, 1);
 		node_rules_after_turn(w, s);
-		world_note_rules(w, s->number, n->rules[1].stored_version);
 	} else if (server_is_up(server_of(n, 1))) {
 		server_wake(server_of(n, 1));
 	}

@@ -65,7 +65,7 @@ struct workload {
 	/* If not NULL, called when a process begins a call to raftd. */
 	void (*called)(
 	    void *state, struct process *, const struct upstream_call *);
-	/* If not NULL, called when a node starts or changes its stored rules. */
+	/* If not NULL, called after each turn with a node's stored rules. */
 	void (*enforced)(void *state, unsigned node, uint64_t version);
 };
 #define WORLD_WORKLOADS_MAX 8

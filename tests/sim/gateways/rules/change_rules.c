@@ -178,11 +178,11 @@ await_nodes(struct root *o, uint64_t version)
 			r->suspect =
 			    (unsigned)prng_below(&o->task->prng, USERS);
 			rights_alert(r, o->task);
-			if (r->stored->producer != NULL)
-				task_wake(r->stored->producer);
 			if (o->isolated == NO_NODE && draw_chance(o, 12))
 				restart_alone(o, n);
 		}
+	if (r->stored->producer != NULL)
+		task_wake(r->stored->producer);
 }
 
 /* After the faults, each running founder must report the last rules. */

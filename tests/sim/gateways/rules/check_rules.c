@@ -55,18 +55,26 @@ check_rules_reported(struct rights *r, unsigned node, uint64_t version)
 		add_promise(r, node, index);
 }
 
+static struct raft_status
+get_status(const struct rights *r, unsigned node)
+{
+	struct raft_status st;
+
+	raft_status(host_core(r->world->group[1]->server[node]->host, 1), &st);
+	return st;
+}
+
 /* A node with an empty disk must learn all rules that are committed. */
 static void
 note_start(struct rights *r, unsigned node)
 {
 	const struct server *s = r->world->group[1]->server[node];
-	struct raft_status st;
 
 	if (r->stored->life[node] == s->life)
 		return;
 	r->stored->life[node] = s->life;
-	raft_status(host_core(s->host, 1), &st);
-	if (st.last > 1 || ledger_now(r->ledger)->rules_rev == 0)
+	if (get_status(r, node).last > 1 ||
+	    ledger_now(r->ledger)->rules_rev == 0)
 		return;
 	mark(MARK_RULES_EMPTY_DISK);
 	add_promise(r, node, r->ledger->last);
@@ -91,8 +99,9 @@ check_rules_enforced(struct rights *r, unsigned node, uint64_t version)
 		    "rules: n%u enforces version %" PRIu64 ", but must know "
 		    "version %" PRIu64,
 		    node + 1, version, promised);
-	} else if (version != 0) {
-		r->stored->has_enforced[node] = true;
+	} else if (version != 0 && !r->stored->has_enforced[node]) {
+		r->stored->has_enforced[node] = get_status(r, node).durable >=
+						ledger_find(r->ledger, version);
 	}
 }
 

@@ -13,7 +13,9 @@
  *	- that its status has reported, which `raftctl access set` counts;
  *	- that the cluster had when the node began with an empty disk.
  *
- * A node that has enforced any stored rules must never be without them.
+ * A node that has enforced stored rules must never be without them, once its
+ * own log has synced their entry.  Before that, a loss of power makes it like a
+ * node that never got the entry, and its status has not reported them.
  */
 #ifndef TESTS_SIM_GATEWAYS_RULES_CHECK_RULES_H
 #define TESTS_SIM_GATEWAYS_RULES_CHECK_RULES_H
@@ -47,7 +49,7 @@ const struct access_file *check_rules_at(const struct rights *, uint64_t index);
 
 /* The status of a node has reported this version. */
 void check_rules_reported(struct rights *, unsigned node, uint64_t version);
-/* The first process of a node has started, or has changed its version. */
+/* The first process of a node enforces this version after a turn. */
 void check_rules_enforced(struct rights *, unsigned node, uint64_t version);
 
 void change_rules(struct task *, void *rights);

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "tests/sim/gateways/rights/check_rights.h"
+#include "tests/sim/gateways/rights/ledger.h"
 #include "tests/sim/gateways/rules/check_rules.h"
 
 #define WAIT_MS 1000
@@ -64,7 +65,7 @@ run_rules_producer(struct task *t, void *rights)
 
 	r->stored->producer = t;
 	while (task_continues(t)) {
-		/* A node that reports new rules ends this wait early. */
+		/* A completed change of the rules ends this wait early. */
 		(void)task_wait(t, t->world->now + prng_exp(&t->prng, JOB_NS));
 		for (unsigned zone = 0; zone < ZONES; zone++)
 			add_job(t, zone);
@@ -113,6 +114,19 @@ take_job(struct rights *r, struct task *t, struct request *q)
 	mp_buf_release(&result);
 }
 
+/* Prefer a zone in which the worker may wait. */
+static unsigned
+draw_zone(const struct rights *r, struct task *t, const struct request *q)
+{
+	const struct access_file *f = check_rules_at(r, r->ledger->last);
+	const unsigned zones = f != NULL ? access_file_zones(f, q).write : 0;
+	uint64_t weight[ZONES];
+
+	for (unsigned z = 0; z < ZONES; z++)
+		weight[z] = zones >> z & 1 ? 20 : 1;
+	return (unsigned)prng_weighted(&t->prng, weight, ZONES);
+}
+
 void
 run_rules_worker(struct task *t, void *rights)
 {
@@ -124,7 +138,7 @@ run_rules_worker(struct task *t, void *rights)
 
 	while (task_continues(t)) {
 		q.node = (unsigned)prng_below(&t->prng, t->world->nodes);
-		q.zone = (unsigned)prng_below(&t->prng, ZONES);
+		q.zone = draw_zone(r, t, &q);
 		take_job(r, t, rights_start_request(r, &q));
 	}
 }
