@@ -14,7 +14,6 @@
 #include "raftctl/lib/kafka/topic_settings.h"
 #include "raftctl/lib/program/etcd_output.h"
 #include "raftctl/lib/users/auth_table.h"
-#include "raftctl/lib/wire/registry.h"
 #include "raftd/gateway/auth/auth_token.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/coordinator/group_record.h"
@@ -46,7 +45,6 @@ parse_users(struct mp_span value)
 	struct mp_buf b;
 
 	assert(auth_table_read(&t, value) == 0);
-	assert(t.count == 0 || t.is_enabled == registry_enables_auth(value));
 	mp_buf_init(&b);
 	auth_table_write(&t, &nothing, &b);
 	assert(auth_table_read(&again, span_of(&b)) == 0);

@@ -2,9 +2,9 @@
  * auth_table.h - the users of both gateways, and the roles of etcd clients.
  *
  * The table is the value of one key, REGISTRY_AUTH.  Therefore each change is
- * atomic, and snapshots and backups contain the table.  raftd reads only the
- * kind of the first row.  The format is a MessagePack array of rows [kind,
- * name, key, end, number], sorted by the first four fields:
+ * atomic, and snapshots and backups contain the table.  The format is a
+ * MessagePack array of rows [kind, name, key, end, number], sorted by the first
+ * four fields:
  *
  *	kind		name	key		end	number
  *	ENABLED			token secret

@@ -11,18 +11,6 @@
 #include "raftctl/lib/base/units.h"
 
 bool
-registry_enables_auth(struct mp_span value)
-{
-	struct mp_cur c = mp_cur_span(value);
-	uint32_t rows, fields;
-	uint64_t kind;
-
-	return mp_read_array(&c, &rows) == 0 && rows > 0 &&
-	       mp_read_array(&c, &fields) == 0 && mp_read_u64(&c, &kind) == 0 &&
-	       kind == 0;
-}
-
-bool
 registry_is_name(const char *s)
 {
 	size_t len = strlen(s);

@@ -166,12 +166,6 @@ registry_is_spared(struct mp_span key, size_t prefix_len)
 }
 
 /*
- * Return true if this value of REGISTRY_AUTH enables authentication.  Only its
- * first row is read; raftctl/lib/users/auth_table.h defines the format.
- */
-bool registry_enables_auth(struct mp_span value);
-
-/*
  * Return true for a valid name: letters, digits, '.', '_' and '-', starting
  * with a letter.  A name therefore never looks like a number.
  */
