@@ -2,6 +2,7 @@
 # test_large_deletion.sh: an etcd client deletes a million keys in one revision.
 # The leader and a lock stay, and no turn of a server takes long.
 # check-all: stores two million keys on three servers
+# alone: like etcd, the gateway gives up on a deletion after seven seconds
 # seconds: 600 on a busy machine, storing the keys takes minutes
 . "$(dirname "$0")/../lib.sh"
 
@@ -21,8 +22,10 @@ count() {
 
 # A stall of the machine must not cause an election.  The processor time shows
 # whether the default timeout of 0.5 s would have been enough.  The history is
-# too small for the deletions, so the servers also discard them.
-lab -n 3 -- --election 5s --gateway 127.0.0.1:0 --history-size 16M
+# too small for the deletions, so the servers also discard them.  Three servers
+# share two processors, so a leader can really be the slowest, and hand over.
+lab -n 3 -- --election 5s --gateway 127.0.0.1:0 --history-size 16M \
+    --keep-slow-leader
 ok "the cluster becomes healthy" raftctl -t 60s wait healthy
 address=$(client_of "$(leader)")
 ok "a million keys are stored" helper fill "$address" a/ 1000
