@@ -5,8 +5,8 @@
 
 #include <stdio.h>
 
-#include "raftctl/lib/base/eviction.h"
 #include "raftctl/lib/base/share.h"
+#include "raftctl/lib/base/user_counts.h"
 #include "raftd/gateway_common/connection.h"
 
 #define WARNING_INTERVAL_NS (60000 * TIMER_MS)
@@ -69,11 +69,10 @@ conn_make_room(struct process *d, const char *origin)
 	uint32_t live = d->connections;
 	struct conn *c;
 
-	if (live < d->connections_max)
-		return true;
 	/* A dead connection is freed at the end of the turn. */
-	TAILQ_FOREACH (c, &d->conns, link)
-		live -= c->is_dead;
+	if (live >= d->connections_max)
+		TAILQ_FOREACH (c, &d->conns, link)
+			live -= c->is_dead;
 	if (live < d->connections_max)
 		return true;
 	count_refusal(d);

@@ -1,7 +1,7 @@
 /*
  * connection_limit.h - decide which client to drop when connections run out.
  *
- * eviction.h has the rule.  Clients of the gateways expect that an idle
+ * user_counts.h has the rule.  Clients of the gateways expect that an idle
  * connection can end, so a new client that gets no place by that rule replaces
  * an idle one, of its own address or of one with more.  Clients that have yet
  * to log in replace each other as soon as they have a quarter of the
@@ -9,8 +9,6 @@
  */
 #ifndef RAFTD_GATEWAY_COMMON_CONNECTION_LIMIT_H
 #define RAFTD_GATEWAY_COMMON_CONNECTION_LIMIT_H
-
-#include <stdbool.h>
 
 struct process;
 

@@ -62,11 +62,9 @@ finished_cb(void *arg)
 	/* The job stays `running`, so none from done_cb() skips its turn. */
 	end_job(j, j->work.hash[0] != '\0' && client_of(j) != NULL);
 	q->running = NULL;
-	while (q->running == NULL && (j = fair_peek(&q->waiting)) != NULL) {
-		fair_take(&q->waiting);
+	while (q->running == NULL && (j = fair_take(&q->waiting)) != NULL)
 		if (client_of(j) == NULL || !start_job(j))
 			end_job(j, false);
-	}
 }
 
 static bool
@@ -109,9 +107,7 @@ password_queue_release(struct password_queue *q)
 		j->process->env->job_cancel(j->process);
 		end_job(j, false);
 	}
-	while ((j = fair_peek(&q->waiting)) != NULL) {
-		fair_take(&q->waiting);
+	while ((j = fair_take(&q->waiting)) != NULL)
 		end_job(j, false);
-	}
 	q->running = NULL;
 }

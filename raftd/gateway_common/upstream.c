@@ -184,31 +184,23 @@ upstream_free_idle(struct process *d)
 			upstream_free(u);
 }
 
-/* Copy a string to *at, and advance *at. */
-static const char *
-copy_text(char **at, const char *text)
-{
-	const char *copy = *at;
-
-	*at = stpcpy(*at, text) + 1;
-	return copy;
-}
-
 static struct upstream *
 upstream_new(struct process *d, const struct upstream *key)
 {
 	struct upstream *u =
 	    calloc(1, sizeof(*u) + strlen(key->who) + strlen(key->from) +
 			  strlen(key->group) + 3);
-	char *at;
+	char *from, *group;
 
 	if (u == NULL)
 		return NULL;
-	at = u->text;
+	from = stpcpy(u->text, key->who) + 1;
+	group = stpcpy(from, key->from) + 1;
+	(void)stpcpy(group, key->group);
 	u->process = d;
-	u->who = copy_text(&at, key->who);
-	u->from = copy_text(&at, key->from);
-	u->group = copy_text(&at, key->group);
+	u->who = u->text;
+	u->from = from;
+	u->group = group;
 	LIST_INIT(&u->feeds);
 	if (upstream_lane(u, 0) == NULL) {
 		free(u);

@@ -8,7 +8,6 @@
 #ifndef RAFTD_GATEWAY_COMMON_USAGE_H
 #define RAFTD_GATEWAY_COMMON_USAGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

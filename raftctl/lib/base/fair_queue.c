@@ -36,23 +36,19 @@ struct fair_node {
 };
 
 static int
-compare(uint64_t a, uint64_t b)
-{
-	return a < b ? -1 : a > b;
-}
-
-static int
 compare_ids(const struct fair_node *a, const struct fair_node *b)
 {
-	return a->id != b->id ? compare(a->id, b->id)
-			      : compare(a->number, b->number);
+	if (a->id != b->id)
+		return a->id < b->id ? -1 : 1;
+	return a->number < b->number ? -1 : a->number > b->number;
 }
 
 static int
 compare_ranks(const struct fair_node *a, const struct fair_node *b)
 {
-	return a->rank != b->rank ? compare(a->rank, b->rank)
-				  : compare(a->number, b->number);
+	if (a->rank != b->rank)
+		return a->rank < b->rank ? -1 : 1;
+	return a->number < b->number ? -1 : a->number > b->number;
 }
 
 RB_GENERATE_INTERNAL(
@@ -220,10 +216,14 @@ fair_end_turn(struct fair_queue *q)
 	update(count_turn(q)->parent);
 }
 
-void
+void *
 fair_take(struct fair_queue *q)
 {
-	fair_remove(count_turn(q));
+	void *request = fair_peek(q);
+
+	if (request != NULL)
+		fair_remove(count_turn(q));
+	return request;
 }
 
 void
@@ -240,7 +240,7 @@ void
 fair_release(struct fair_queue *q)
 {
 	while (q->count > 0)
-		fair_take(q);
+		(void)fair_take(q);
 }
 
 void *
@@ -261,19 +261,13 @@ bytes_of(const struct fair_node *n)
 	return n != NULL ? n->bytes : 0;
 }
 
-size_t
-fair_bytes(const struct fair_queue *q)
-{
-	return bytes_of(q->root);
-}
-
 bool
 fair_exceeds_share(
     const struct fair_queue *q, struct fair_sender s, size_t len, size_t max)
 {
 	struct fair_node *user = find_child(q->root, s.user);
 	const struct fair_node *conn = find_child(user, s.connection);
-	const size_t total = fair_bytes(q), end = max + max / 2;
+	const size_t total = bytes_of(q->root), end = max + max / 2;
 
 	if (total < max ||
 	    share_fits(SHARE_HALF, bytes_of(user) + len, total, end))

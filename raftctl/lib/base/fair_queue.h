@@ -14,7 +14,6 @@
 #ifndef RAFTCTL_LIB_BASE_FAIR_QUEUE_H
 #define RAFTCTL_LIB_BASE_FAIR_QUEUE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -36,7 +35,7 @@ struct fair_item {
 	struct fair_node **place;
 	uint64_t id;   /* for fair_find() */
 	uint64_t cost; /* positive; the same unit in the whole queue */
-	size_t bytes;  /* for fair_bytes() */
+	size_t bytes;  /* for fair_exceeds_share() */
 };
 
 /* Add a request.  Return false if out of memory. */
@@ -45,8 +44,8 @@ bool fair_add(struct fair_queue *, struct fair_sender, struct fair_item);
 void *fair_peek(const struct fair_queue *);
 /* Let the next sender have its turn.  That request stays in the queue. */
 void fair_end_turn(struct fair_queue *);
-/* Do the same, and remove that request. */
-void fair_take(struct fair_queue *);
+/* Do the same, but remove and return that request, or return NULL. */
+void *fair_take(struct fair_queue *);
 /* Remove a request that was not served. */
 void fair_remove(struct fair_node *);
 void fair_set_cost(struct fair_node *, uint64_t cost);
@@ -56,8 +55,6 @@ void fair_release(struct fair_queue *);
 void *fair_first_of(const struct fair_queue *, struct fair_sender);
 void *fair_find(const struct fair_queue *, struct fair_sender, uint64_t id);
 
-/* Return the bytes of all queued requests. */
-size_t fair_bytes(const struct fair_queue *);
 /*
  * Return true if the sender may not add `len` bytes.  Up to `max`, every sender
  * may.  Beyond it, a reserve of half that size serves those that hold little.

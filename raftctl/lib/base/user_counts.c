@@ -44,8 +44,8 @@ users_largest(const struct user_counts *us)
 	return largest;
 }
 
-static struct user_count *
-add_item(struct user_counts *us, uint64_t id, const char *address)
+struct user_count *
+users_add(struct user_counts *us, uint64_t id, const char *address)
 {
 	struct user_count *u = find_user(us, id);
 
@@ -64,15 +64,9 @@ add_item(struct user_counts *us, uint64_t id, const char *address)
 }
 
 struct user_count *
-users_add(struct user_counts *us, uint64_t id)
-{
-	return add_item(us, id, "");
-}
-
-struct user_count *
 users_add_connection(struct user_counts *us, const char *address)
 {
-	return add_item(us, share_user_id("", address), address);
+	return users_add(us, share_user_id("", address), address);
 }
 
 int
@@ -81,7 +75,7 @@ users_take(
 {
 	if (!share_fits(SHARE_NEARLY_ALL, users_count(us, id), us->count, max))
 		return -EBUSY;
-	*out = users_add(us, id);
+	*out = users_add(us, id, "");
 	return *out != NULL ? 0 : -ENOMEM;
 }
 
@@ -95,4 +89,26 @@ users_remove(struct user_count *u)
 		return;
 	RB_REMOVE(user_tree, &u->table->all, u);
 	free(u);
+}
+
+const struct user_count *
+eviction_find_loser(struct user_counts *us, const char *address)
+{
+	const uint32_t own = users_count(us, share_user_id("", address));
+	const struct user_count *largest = users_largest(us);
+
+	/* Nothing is free, so the connections of the largest take its place. */
+	if (largest == NULL ||
+	    !share_fits(SHARE_HALF, own + 1, 0, largest->count))
+		return NULL;
+	return largest;
+}
+
+void
+eviction_keep_less_used(struct eviction_candidate *least, void *conn,
+    uint64_t used_ns, bool is_idle)
+{
+	if (least->conn == NULL || is_idle > least->is_idle ||
+	    (is_idle == least->is_idle && used_ns < least->used_ns))
+		*least = (struct eviction_candidate){conn, used_ns, is_idle};
 }

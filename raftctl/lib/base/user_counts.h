@@ -4,6 +4,11 @@
  *
  * A zeroed struct is an empty table.  A user is freed with its last item.
  *
+ * A single user may hold all connections while no other user needs one.  At the
+ * limit, the user with the most loses one to a user that then still has fewer,
+ * so that two users never take a connection back and forth.  An idle connection
+ * goes before a busy one, and then the least recently used.
+ *
  * Threads: the event thread.
  */
 #ifndef RAFTCTL_LIB_BASE_USER_COUNTS_H
@@ -32,8 +37,8 @@ struct user_counts {
 uint32_t users_count(struct user_counts *, uint64_t id);
 /* Return the user with the most items, or NULL if there are none. */
 const struct user_count *users_largest(const struct user_counts *);
-/* Count another item of a user.  Return NULL if out of memory. */
-struct user_count *users_add(struct user_counts *, uint64_t id);
+/* Count an item of a user with an address.  Return NULL if out of memory. */
+struct user_count *users_add(struct user_counts *, uint64_t id, const char *);
 /* Do the same for a new connection, which has no name yet. */
 struct user_count *users_add_connection(
     struct user_counts *, const char *address);
@@ -44,5 +49,18 @@ struct user_count *users_add_connection(
 int users_take(
     struct user_counts *, uint64_t id, uint32_t max, struct user_count **);
 void users_remove(struct user_count *); /* one item; the user can be NULL */
+
+struct eviction_candidate {
+	void *conn; /* NULL: none yet */
+	uint64_t used_ns;
+	bool is_idle;
+};
+
+/* Return the user that loses a connection to this address, or NULL. */
+const struct user_count *eviction_find_loser(
+    struct user_counts *, const char *address);
+/* Put a connection into *least if it is less used than the one there. */
+void eviction_keep_less_used(struct eviction_candidate *least, void *conn,
+    uint64_t used_ns, bool is_idle);
 
 #endif

@@ -326,11 +326,8 @@ thread_main(void *arg)
 		(void)event_base_loop(
 		    t->base, EVLOOP_ONCE |
 				 (t->steps.root != NULL ? EVLOOP_NONBLOCK : 0));
-		c = fair_peek(&t->steps);
-		if (c != NULL) {
-			fair_take(&t->steps);
+		if ((c = fair_take(&t->steps)) != NULL)
 			run_step(c);
-		}
 	}
 	fair_release(&t->steps);
 	for (c = TAILQ_FIRST(&t->held); c != NULL; c = next) {

@@ -47,7 +47,7 @@ has_room(const struct exchange *x)
 {
 	if (x->conn->usage.bytes[USAGE_CALLS] < SMALL_BYTES && !x->is_held)
 		return true;
-	return slow_down_has_room(x->conn) && raftd_has_room(x->conn);
+	return slow_down_has_room(x->conn, 0) && raftd_has_room(x->conn);
 }
 
 /* Return true if a call has little time left, and less than it has waited. */

@@ -104,11 +104,9 @@ offer_cb(void *arg)
 	struct turn *t;
 
 	while (
-	    left-- > 0 && q->free > 0 && (t = fair_peek(&q->waiting)) != NULL) {
-		fair_take(&q->waiting);
+	    left-- > 0 && q->free > 0 && (t = fair_take(&q->waiting)) != NULL)
 		if (!t->x->out_ended && enqueue(t))
 			t->on_offer(t);
-	}
 	if (q->free > 0 && q->waiting.count > 0)
 		(void)timer_start(&q->timer, CHECK_NS);
 }

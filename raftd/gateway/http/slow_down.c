@@ -4,7 +4,6 @@
 #include "raftd/gateway/http/slow_down.h"
 
 #include "raftctl/lib/base/share.h"
-#include "raftd/gateway/gateway.h"
 #include "raftd/gateway/http/exchange.h"
 #include "raftd/gateway/http/http2.h"
 #include "raftd/gateway_common/connection.h"
@@ -14,18 +13,11 @@
 #define SMALL_BYTES (64u << 10) /* a connection with less never pauses */
 #define CHECK_NS (10 * TIMER_MS)
 
-/* `more` is expected from the connections that have just resumed. */
-static bool
-fits(const struct conn *c, size_t more)
+bool
+slow_down_has_room(const struct conn *c, size_t more)
 {
 	return share_fits(SHARE_HALF, usage_of_user(c, USAGE_CALLS),
 	    gateway_of(c->process)->call_bytes + more, SHARED_BYTES);
-}
-
-bool
-slow_down_has_room(const struct conn *c)
-{
-	return fits(c, 0);
 }
 
 static void
@@ -33,11 +25,11 @@ resume_cb(void *arg)
 {
 	struct gateway *g = arg;
 	struct conn *c, *next;
-	size_t more = 0;
+	size_t more = 0; /* expected from those that have just resumed */
 
 	for (c = TAILQ_FIRST(&g->process.paused); c != NULL; c = next) {
 		next = TAILQ_NEXT(c, paused);
-		if (!fits(c, more))
+		if (!slow_down_has_room(c, more))
 			continue;
 		more += 2 * g->in_max;
 		c->has_resumed = true;
@@ -53,7 +45,7 @@ slow_down_note_input(struct exchange *x)
 	struct timer *resume = &x->gateway->resume;
 	struct conn *c = x->conn;
 
-	if (c->has_resumed || c->is_paused || fits(c, 0) ||
+	if (c->has_resumed || c->is_paused || slow_down_has_room(c, 0) ||
 	    (x->is_grpc && x->header[HEADER_GRPC_TIMEOUT] != NULL) ||
 	    http2_has_paced_body(c) ||
 	    c->usage.bytes[USAGE_INPUT] + c->usage.bytes[USAGE_CALLS] <

@@ -12,13 +12,11 @@
 #ifndef RAFTD_GATEWAY_HTTP_SLOW_DOWN_H
 #define RAFTD_GATEWAY_HTTP_SLOW_DOWN_H
 
-struct conn;
-struct exchange;
-struct gateway;
+#include "raftd/gateway/gateway.h"
 
 void slow_down_init(struct gateway *);
-/* Return true if the user's open calls are within their share. */
-bool slow_down_has_room(const struct conn *);
+/* Return true if the user is within its share after others add `more`. */
+bool slow_down_has_room(const struct conn *, size_t more);
 /* Call this after a part of a body has arrived. */
 void slow_down_note_input(struct exchange *);
 /* Call this after a request has begun a call. */

@@ -23,28 +23,29 @@
 static_assert(
     2 * OVERLOAD_BYTES_MAX / REQUEST_BYTES <= HOST_REQUESTS_MAX / 2, "room");
 
+/* The places where the requests of a client can wait. */
+enum lane { LANE_WRITES, LANE_READS, LANE_KEY_READS, LANE_COUNT };
+
 static struct fair_sender
-get_sender(const struct host *h, uint64_t client)
+get_sender(const struct host *h, uint64_t client, int lane)
 {
-	return (struct fair_sender){host_client_user(h, client), client};
+	return (struct fair_sender){host_client_user(h, client),
+	    client | (lane == LANE_KEY_READS ? ONE_KEY : 0)};
 }
 
 struct fair_sender
 overload_get_reader(
     const struct host *h, const struct request *r, bool reads_one_key)
 {
-	struct fair_sender s = {PEER_USER | r->peer, 0};
+	const bool is_apart = reads_one_key && (r->is_gateway || r->is_server);
 
-	if (r->client != 0)
-		s = get_sender(h, r->client);
-	if (reads_one_key && (r->client == 0 || r->is_gateway || r->is_server))
-		s.connection |= ONE_KEY;
-	return s;
+	if (r->client == 0)
+		return (struct fair_sender){PEER_USER | r->peer, reads_one_key};
+	return get_sender(h, r->client, is_apart ? LANE_KEY_READS : LANE_READS);
 }
 
-/* Add a request to a queue.  Return false after answering with an error. */
-static bool
-enqueue(struct host *h, struct fair_queue *q, struct request *r,
+bool
+overload_enqueue(struct host *h, struct fair_queue *q, struct request *r,
     struct fair_sender sender, uint64_t cost)
 {
 	const struct fair_item item = {
@@ -54,13 +55,6 @@ enqueue(struct host *h, struct fair_queue *q, struct request *r,
 		return true;
 	answer_error(h, r, WIRE_BUSY, "out of memory");
 	return false;
-}
-
-void
-overload_add_read(struct host *h, struct request *r, struct fair_sender sender,
-    uint64_t cost_ns)
-{
-	(void)enqueue(h, &h->requests.reads, r, sender, cost_ns);
 }
 
 struct request *
@@ -113,8 +107,8 @@ overload_add_write(struct host *h, struct request *r)
 	else if (s->queued[REQUEST_HELD] == 0 &&
 		 window_has_room(&s->window, r, h->now.mono_ns))
 		begin_write(h, r);
-	else if (enqueue(h, &s->writes, r, get_sender(h, r->client),
-		     window_cost(r)))
+	else if (overload_enqueue(h, &s->writes, r,
+		     get_sender(h, r->client, LANE_WRITES), window_cost(r)))
 		request_move(h, r, REQUEST_HELD);
 }
 
@@ -154,8 +148,7 @@ overload_begin_writes(struct host *h)
 		window_note_unsent(
 		    &s->window, get_most_unsent(h), h->now.mono_ns);
 	while (overload_can_begin_write(h)) {
-		r = fair_peek(&s->writes);
-		fair_take(&s->writes);
+		r = fair_take(&s->writes);
 		/* A server that stops must not work off a long queue. */
 		if (h->stopping)
 			answer_error(
@@ -171,29 +164,16 @@ overload_begin_writes(struct host *h)
 
 /* ---- the requests of one client ------------------------------------------ */
 
-/* The places where the requests of a client can wait. */
-enum lane { LANE_WRITES, LANE_READS, LANE_KEY_READS, LANE_COUNT };
-
 static const struct fair_queue *
 get_queue(const struct host *h, int lane)
 {
 	return lane == LANE_WRITES ? &h->requests.writes : &h->requests.reads;
 }
 
-static struct fair_sender
-get_lane(const struct host *h, uint64_t client, int lane)
-{
-	struct fair_sender s = get_sender(h, client);
-
-	if (lane == LANE_KEY_READS)
-		s.connection |= ONE_KEY;
-	return s;
-}
-
 static struct request *
 get_first(const struct host *h, uint64_t client, int lane)
 {
-	return fair_first_of(get_queue(h, lane), get_lane(h, client, lane));
+	return fair_first_of(get_queue(h, lane), get_sender(h, client, lane));
 }
 
 struct request *
@@ -202,7 +182,7 @@ overload_find(const struct host *h, uint64_t client, uint64_t msgid)
 	struct request *r = NULL;
 
 	for (int i = 0; i < LANE_COUNT && r == NULL; i++)
-		r = fair_find(get_queue(h, i), get_lane(h, client, i), msgid);
+		r = fair_find(get_queue(h, i), get_sender(h, client, i), msgid);
 	return r;
 }
 
@@ -276,8 +256,9 @@ bool
 host_client_must_yield(const struct host *h, uint64_t client, size_t len)
 {
 	for (int i = 0; i < LANE_COUNT && host_has_queue(h); i++)
-		if (fair_exceeds_share(get_queue(h, i), get_lane(h, client, i),
-			i == LANE_WRITES ? len : 0, OVERLOAD_BYTES_MAX))
+		if (fair_exceeds_share(get_queue(h, i),
+			get_sender(h, client, i), i == LANE_WRITES ? len : 0,
+			OVERLOAD_BYTES_MAX))
 			return true;
 	return false;
 }

@@ -24,9 +24,9 @@
  */
 struct fair_sender overload_get_reader(
     const struct host *, const struct request *, bool reads_one_key);
-/* Queue a read that is READY.  Answer it if out of memory. */
-void overload_add_read(
-    struct host *, struct request *, struct fair_sender, uint64_t cost_ns);
+/* Add a request to a queue.  Return false after answering with an error. */
+bool overload_enqueue(struct host *, struct fair_queue *, struct request *,
+    struct fair_sender, uint64_t cost);
 /*
  * Return the first READY request that is not in the queue of reads, or NULL.
  * Such requests are usually the newest, so a loop from there on is short.

@@ -226,6 +226,13 @@ get_sender(const struct host *h, const struct request *r)
 }
 
 static void
+queue_read(struct host *h, struct request *r)
+{
+	(void)overload_enqueue(
+	    h, &h->requests.reads, r, get_sender(h, r), get_cost(h, r));
+}
+
+static void
 serve_or_queue(struct host *h, struct request *r, struct pass *p)
 {
 	struct fair_queue *q = &h->requests.reads;
@@ -242,7 +249,7 @@ serve_or_queue(struct host *h, struct request *r, struct pass *p)
 		     !p->has_unfinished))
 		serve_timed(h, r, p);
 	else
-		overload_add_read(h, r, get_sender(h, r), get_cost(h, r));
+		queue_read(h, r);
 }
 
 static void
@@ -250,10 +257,9 @@ serve_next(struct host *h, struct pass *p)
 {
 	struct request_queue *ready = &h->requests.queue[REQUEST_READY];
 	struct fair_queue *q = &h->requests.reads;
-	struct request *r = fair_peek(q);
+	struct request *r = fair_take(q);
 	const struct fair_sender sender = get_sender(h, r);
 
-	fair_take(q);
 	/* Reads that stay unanswered keep this order for the next turn. */
 	TAILQ_REMOVE(ready, r, link);
 	TAILQ_INSERT_TAIL(ready, r, link);
@@ -294,8 +300,7 @@ apply_reads(struct host *h)
 		next = TAILQ_NEXT(r, link);
 		if (r->place == NULL && r->own == NULL &&
 		    r->index <= h->applied && is_gateway_slow(h, r))
-			overload_add_read(
-			    h, r, get_sender(h, r), get_cost(h, r));
+			queue_read(h, r);
 	}
 	return has_more;
 }

@@ -29,7 +29,8 @@ add_item(const struct host *h, struct counted_items *items, uint64_t user)
 {
 	struct counted_item *it = calloc(1, sizeof(*it));
 
-	if (it == NULL || (it->user = users_add(&items->users, user)) == NULL) {
+	if (it == NULL ||
+	    (it->user = users_add(&items->users, user, "")) == NULL) {
 		free(it);
 		return NULL;
 	}

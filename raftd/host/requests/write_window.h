@@ -16,7 +16,6 @@
 #ifndef RAFTD_HOST_REQUESTS_WRITE_WINDOW_H
 #define RAFTD_HOST_REQUESTS_WRITE_WINDOW_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define WINDOW_TARGET_NS 120000000ull

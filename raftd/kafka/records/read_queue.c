@@ -197,7 +197,7 @@ serve_next_group(struct read_queue *q)
 		reads_end(p);
 		return true;
 	}
-	fair_take(&g->waiting);
+	(void)fair_take(&g->waiting);
 	q->waiting--;
 	start_read(q, g, p);
 	request_continue(p->request);

@@ -2,7 +2,7 @@
  * accept.c - decide which new connections to accept, and which client to drop
  * when connections run out.
  *
- * eviction.h chooses the connection.  An idle one is closed immediately.  A
+ * user_counts.h chooses the connection.  An idle one is closed immediately.  A
  * busy client gets an error for its next request.
  *
  * Administrators may open extra connections beyond the normal limit, so that
@@ -18,7 +18,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/eviction.h"
+#include "raftctl/lib/base/user_counts.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/clients/connection.h"
 

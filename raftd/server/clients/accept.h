@@ -5,7 +5,6 @@
 #ifndef RAFTD_SERVER_CLIENTS_ACCEPT_H
 #define RAFTD_SERVER_CLIENTS_ACCEPT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A client that has sent nothing for this time can be disconnected to make room

@@ -70,8 +70,8 @@ find_sharer(struct conn *c)
 {
 	identify_client(c);
 	users_remove(c->sharer);
-	c->sharer = users_add(
-	    &c->service->sharers, share_user_id(c->who, conn_get_address(c)));
+	c->sharer = users_add(&c->service->sharers,
+	    share_user_id(c->who, conn_get_address(c)), "");
 }
 
 /* Quote a span for the log.  A long span is truncated. */

@@ -45,7 +45,7 @@ take(void)
 	struct fair_node **place = fair_peek(&queue);
 
 	ck_assert_ptr_nonnull(place);
-	fair_take(&queue);
+	ck_assert_ptr_eq(fair_take(&queue), place);
 	ck_assert_ptr_null(*place);
 	return (unsigned)(place - places);
 }
@@ -103,11 +103,13 @@ START_TEST(test_removed_request_is_not_served)
 	ck_assert_ptr_null(fair_find(&queue, (struct fair_sender){1, 2}, 1));
 	fair_remove(places[1]);
 	fair_remove(places[0]);
-	ck_assert_uint_eq(fair_bytes(&queue), 10);
+	ck_assert(fair_exceeds_share(&queue, sender, 1000, 10));
+	ck_assert(!fair_exceeds_share(&queue, sender, 1000, 11));
 	ck_assert_uint_eq(queue.count, 1);
 	ck_assert_ptr_eq(fair_first_of(&queue, sender), &places[2]);
 	ck_assert_uint_eq(take(), 2);
-	ck_assert_uint_eq(fair_bytes(&queue), 0);
+	ck_assert(!fair_exceeds_share(&queue, sender, 1000, 1));
+	ck_assert_ptr_null(fair_take(&queue));
 }
 END_TEST
 
@@ -135,7 +137,7 @@ START_TEST(test_only_the_largest_connection_exceeds_its_share)
 	for (uint64_t user = 3; user < 1000; user++)
 		if (!exceeds(user, user, 10))
 			(void)add(user, user, 10);
-	ck_assert_uint_eq(fair_bytes(&queue), 1340);
+	ck_assert_uint_eq(queue.count, 3 + (1340 - 900) / 10);
 }
 END_TEST
 
