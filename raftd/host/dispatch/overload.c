@@ -9,6 +9,7 @@
 
 #include "raftd/host/group/group.h"
 #include "raftd/host/members/link_probes.h"
+#include "raftd/host/records/log_scans.h"
 #include "raftd/host/requests/requests.h"
 
 #define PEER_USER (UINT64_C(1) << 63)
@@ -24,7 +25,14 @@ static_assert(
     2 * OVERLOAD_BYTES_MAX / REQUEST_BYTES <= HOST_REQUESTS_MAX / 2, "room");
 
 /* The places where the requests of a client can wait. */
-enum lane { LANE_WRITES, LANE_READS, LANE_KEY_READS, LANE_COUNT };
+enum lane {
+	LANE_WRITES,
+	LANE_READS,
+	LANE_KEY_READS,
+	LANE_SCANS,
+	LANE_OLD_SCANS,
+	LANE_COUNT
+};
 
 static struct fair_sender
 get_sender(const struct host *h, uint64_t client, int lane)
@@ -57,14 +65,22 @@ overload_enqueue(struct host *h, struct fair_queue *q, struct request *r,
 	return false;
 }
 
+static size_t
+count_waiting_scans(const struct host *h)
+{
+	return scans_get_waiting(h, false)->count +
+	       scans_get_waiting(h, true)->count;
+}
+
 struct request *
 overload_first_unqueued(struct host *h)
 {
 	struct requests_state *s = &h->requests;
-	size_t left = s->queued[REQUEST_READY] - s->reads.count;
+	const size_t queued = s->reads.count + count_waiting_scans(h);
+	size_t left = s->queued[REQUEST_READY] - queued;
 	struct request *r;
 
-	if (s->reads.count == 0)
+	if (queued == 0)
 		return TAILQ_FIRST(&s->queue[REQUEST_READY]);
 	if (left == 0)
 		return NULL;
@@ -167,6 +183,8 @@ overload_begin_writes(struct host *h)
 static const struct fair_queue *
 get_queue(const struct host *h, int lane)
 {
+	if (lane >= LANE_SCANS)
+		return scans_get_waiting(h, lane == LANE_OLD_SCANS);
 	return lane == LANE_WRITES ? &h->requests.writes : &h->requests.reads;
 }
 
@@ -240,7 +258,7 @@ bool
 host_has_queue(const struct host *h)
 {
 	return h->requests.writes.root != NULL ||
-	       h->requests.reads.root != NULL;
+	       h->requests.reads.root != NULL || count_waiting_scans(h) > 0;
 }
 
 bool

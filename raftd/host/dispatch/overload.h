@@ -28,7 +28,7 @@ struct fair_sender overload_get_reader(
 bool overload_enqueue(struct host *, struct fair_queue *, struct request *,
     struct fair_sender, uint64_t cost);
 /*
- * Return the first READY request that is not in the queue of reads, or NULL.
+ * Return the first READY request that is not in a fair queue, or NULL.
  * Such requests are usually the newest, so a loop from there on is short.
  */
 struct request *overload_first_unqueued(struct host *);

@@ -59,6 +59,18 @@ confirm_read(struct host *h, struct request *r)
 	return true;
 }
 
+static uint64_t get_cost(struct host *, const struct request *);
+
+static void
+begin_scan(struct host *h, struct request *r)
+{
+	struct fair_queue *q = scans_begin(h, r);
+
+	if (q != NULL)
+		(void)overload_enqueue(
+		    h, q, r, overload_get_reader(h, r, false), get_cost(h, r));
+}
+
 /* Answer a read.  Return false if the read must continue in the next turn. */
 static bool
 serve_read(struct host *h, struct request *r)
@@ -73,7 +85,7 @@ serve_read(struct host *h, struct request *r)
 	 * runs. */
 	if (r->own == NULL && scans_is_query(h, r)) {
 		if (confirm_read(h, r))
-			(void)scans_begin(h, r);
+			begin_scan(h, r);
 		return true;
 	}
 	if (r->own != NULL && r->is_limited && r->own->put_limited != NULL)
@@ -253,10 +265,9 @@ serve_or_queue(struct host *h, struct request *r, struct pass *p)
 }
 
 static void
-serve_next(struct host *h, struct pass *p)
+serve_next(struct host *h, struct fair_queue *q, struct pass *p)
 {
 	struct request_queue *ready = &h->requests.queue[REQUEST_READY];
-	struct fair_queue *q = &h->requests.reads;
 	struct request *r = fair_take(q);
 	const struct fair_sender sender = get_sender(h, r);
 
@@ -275,15 +286,34 @@ serve_next(struct host *h, struct pass *p)
 		    p->skips > 0 ? dispatch_budget_ns(h) : get_cost(h, r));
 }
 
+/* Give free slots to the waiting scans.  Return true if more can begin. */
+static bool
+serve_waiting_scans(struct host *h, bool is_old, struct pass *p)
+{
+	struct fair_queue *q;
+	bool has_more;
+
+	while ((q = scans_get_due(h, is_old)) != NULL &&
+	       p->now_ns <= p->until_ns && p->skips < SKIPS_MAX)
+		serve_next(h, q, p);
+	has_more = q != NULL && p->skips < SKIPS_MAX;
+	p->skips = 0;
+	return has_more;
+}
+
 bool
 apply_reads(struct host *h)
 {
-	const struct fair_queue *q = &h->requests.reads;
+	struct fair_queue *q = &h->requests.reads;
 	struct request *r, *next;
 	struct pass p = {0};
-	bool has_more;
+	bool has_more = false;
 
 	reads_prepare(h);
+	if (!host_has_paused_entry(h)) {
+		has_more |= serve_waiting_scans(h, false, &p);
+		has_more |= serve_waiting_scans(h, true, &p);
+	}
 	for (r = overload_first_unqueued(h); r != NULL; r = next) {
 		next = TAILQ_NEXT(r, link);
 		if (r->place == NULL && can_serve(h, r))
@@ -292,9 +322,9 @@ apply_reads(struct host *h)
 	if (host_has_paused_entry(h))
 		return false;
 	while (q->root != NULL && p.now_ns <= p.until_ns && p.skips < SKIPS_MAX)
-		serve_next(h, &p);
-	has_more = p.has_unfinished || p.has_outdated ||
-		   (q->root != NULL && p.skips < SKIPS_MAX);
+		serve_next(h, q, &p);
+	has_more |= p.has_unfinished || p.has_outdated ||
+		    (q->root != NULL && p.skips < SKIPS_MAX);
 	/* In the queue, they can be cancelled, and cause WIRE_WAITING. */
 	for (r = overload_first_unqueued(h); r != NULL; r = next) {
 		next = TAILQ_NEXT(r, link);

@@ -56,6 +56,7 @@ struct scans {
 	struct recent_index recent;
 	struct scan_hints hints;
 	struct backlog backlog;
+	struct fair_queue waiting[2]; /* for a slot; the index is is_old */
 };
 
 struct scans *
@@ -73,6 +74,8 @@ scans_free(struct scans *t)
 		blob_unref(t->scan[i].blob);
 		scan_result_release(&t->scan[i].result);
 	}
+	fair_release(&t->waiting[false]);
+	fair_release(&t->waiting[true]);
 	backlog_release(&t->backlog);
 	index_reader_free(t->index_reader);
 	recent_index_release(&t->recent);
@@ -796,7 +799,26 @@ has_shared_reads(
 	       is->shared == shared_reads_id(h->env.shared_reads);
 }
 
-bool
+const struct fair_queue *
+scans_get_waiting(const struct host *h, bool is_old)
+{
+	static const struct fair_queue none;
+	const struct scans *t = h->records.scans;
+
+	return t != NULL ? &t->waiting[is_old] : &none;
+}
+
+struct fair_queue *
+scans_get_due(struct host *h, bool is_old)
+{
+	struct scans *t = h->records.scans;
+
+	return scans_get_waiting(h, is_old)->count > 0 && has_slot(t, is_old)
+		   ? &t->waiting[is_old]
+		   : NULL;
+}
+
+struct fair_queue *
 scans_begin(struct host *h, struct request *r)
 {
 	/* A forwarded query never waits.  Its answer contains the records that
@@ -810,27 +832,19 @@ scans_begin(struct host *h, struct request *r)
 	enum wire_status st;
 	bool is_old;
 
-	/* Do not parse all waiting queries again in each turn. */
-	if (t->count == SCANS_MAX ||
-	    (r->lacks_slot && !has_slot(t, r->is_old_scan)))
-		return false;
-	r->lacks_slot = false;
 	st = h->ops->log->scan_begin(
 	    h->fsm, r->method, r->params, over, &is, &err);
 	if (st != WIRE_OK) {
 		answer_failed(h, r, &err);
-		return true;
+		return NULL;
 	}
 	if (is.waits) {
 		wait_for_more(h, r, &is);
-		return true;
+		return NULL;
 	}
 	is_old = find_first_entry(h, &is, &again);
-	if (!has_slot(t, is_old)) {
-		r->lacks_slot = true;
-		r->is_old_scan = is_old;
-		return false;
-	}
+	if (!has_slot(t, is_old))
+		return &t->waiting[is_old];
 	assert(find_scan(t, r->id) == NULL);
 	r->index = UINT64_MAX; /* answered when the scan has ended */
 	while (s->request != 0)
@@ -849,7 +863,7 @@ scans_begin(struct host *h, struct request *r)
 	s->failures = 0;
 	if (is.index == 0)
 		(void)answer_scan(h, s, r);
-	return true;
+	return NULL;
 }
 
 void

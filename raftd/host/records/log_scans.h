@@ -14,8 +14,8 @@
  *
  * Scans that begin on disk and scans that begin in memory each have their own
  * SCANS_KIND_MAX slots, so neither kind waits for the other.  Further queries
- * wait in the order of their arrival.  After half of its time limit, a query is
- * answered as soon as it has records.
+ * wait in a fair queue for their kind.  After half of its time limit, a query
+ * is answered as soon as it has records.
  */
 #ifndef RAFTD_HOST_RECORDS_LOG_SCANS_H
 #define RAFTD_HOST_RECORDS_LOG_SCANS_H
@@ -43,11 +43,15 @@ void scans_free(struct scans *); /* accepts NULL */
 
 /*
  * scans_is_query() returns true if a request is a query that reads the log.
- * scans_begin() starts a query that is ready, and returns false if too many
- * scans of its kind are running.
+ * scans_begin() starts a query that is ready.  If too many scans of its kind
+ * are running, it returns the queue in which the query must wait, or else NULL.
  */
 bool scans_is_query(const struct host *, const struct request *);
-bool scans_begin(struct host *, struct request *);
+struct fair_queue *scans_begin(struct host *, struct request *);
+/* Return the queries that wait for a slot of one kind. */
+const struct fair_queue *scans_get_waiting(const struct host *, bool is_old);
+/* Return the same queue if it is not empty and a slot is free, or else NULL. */
+struct fair_queue *scans_get_due(struct host *, bool is_old);
 /*
  * Start a waiting query if records have arrived or if `over` is true.  `over`
  * means that the query's timeout has expired.

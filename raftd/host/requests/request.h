@@ -165,8 +165,6 @@ struct request {
 	/* READING: ID under which the core confirms the read */
 	uint64_t read_id;
 	bool leased; /* a read that may rely on the leader's lease */
-	/* READY: a scan has found no slot; it would have begun on disk */
-	bool lacks_slot, is_old_scan;
 	/* for reads: the result includes everything committed by this time */
 	uint64_t asked_ns;
 	/* STALE: max_stale_ms limits the age of the state */

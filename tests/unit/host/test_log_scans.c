@@ -452,6 +452,63 @@ START_TEST(test_waiting_reads_are_not_parsed_in_each_turn)
 }
 END_TEST
 
+static unsigned clock_reads;
+
+static uint64_t
+count_clock(void *ctx)
+{
+	(void)ctx;
+	clock_reads++;
+	return server.now_ns;
+}
+
+/* The disk finishes no job.  Each attempt to serve a read is timed. */
+START_TEST(test_waiting_reads_are_not_tried_in_each_turn)
+{
+	struct host *h = server.host;
+
+	for (unsigned i = 0; i < 20 * SCANS_KIND_MAX; i++)
+		(void)send_short_read(0);
+	(void)host_turn(h, time_of(&server));
+	h->env.clock = count_clock;
+	(void)host_turn(h, time_of(&server));
+	ck_assert_uint_lt(clock_reads, 4 * SCANS_KIND_MAX);
+	host_client_gone(h, 1);
+	ck_assert_uint_eq(h->requests.pool.open, SCANS_KIND_MAX);
+}
+END_TEST
+
+/* The first record is on the disk, which finishes no job. */
+START_TEST(test_earliest_offset_needs_no_read)
+{
+	struct mp_buf b;
+	struct mp_map m;
+	struct frame f;
+	struct mp_cur c;
+	uint64_t offset;
+
+	begin_request(&b, "stream.trim", "t", 3);
+	mp_put_u64(&b, 0);
+	mp_put_u64(&b, (uint64_t)_i);
+	ck_assert(send_and_wait(&server, &b, &f));
+	mp_buf_release(&b);
+	begin_request(&b, "stream.find", "t", 4);
+	mp_put_u64(&b, 0);
+	mp_put_u64(&b, 0);
+	mp_put_map(&b, 1);
+	mp_put_kv_str(&b, "read", "stale");
+	send_request(&b);
+	(void)host_turn(server.host, time_of(&server));
+	ck_assert_uint_eq(server.host->requests.pool.open, 0);
+	ck_assert_int_eq(
+	    frame_parse(server.reply.data, server.reply.len, &f), 0);
+	c = mp_cur_span(f.result);
+	ck_assert_int_eq(mp_read_mapping(&c, &m), 0);
+	ck_assert_int_eq(mp_get_u64(&m, "offset", &offset), 0);
+	ck_assert_uint_eq(offset, _i);
+}
+END_TEST
+
 /* The pieces of the last answer that a slow connection would still hold. */
 static struct piece held[REPLY_REST_MAX];
 static unsigned held_count;
@@ -590,6 +647,8 @@ main(void)
 	tcase_add_test(t, test_read_ahead_does_not_extend_a_shorter_scan);
 	tcase_add_loop_test(
 	    t, test_waiting_reads_are_not_parsed_in_each_turn, 0, 2);
+	tcase_add_test(t, test_waiting_reads_are_not_tried_in_each_turn);
+	tcase_add_loop_test(t, test_earliest_offset_needs_no_read, 0, 2);
 	tcase_add_loop_test(t, test_long_answers_share_buffers_that_stay_valid,
 	    0, sizeof(long_answers) / sizeof(long_answers[0]));
 	suite_add_tcase(s, t);
