@@ -38,24 +38,14 @@ accept_is_own_account(const char *user)
 	return strcmp(user, own) == 0;
 }
 
-/*
- * Return true if the user of a Unix socket is an administrator.  It is enough
- * if the user has `admin` access to the Raft group of this process.
- */
+/* Return true if the user of a Unix socket administers this process's group. */
 static bool
-is_admin(const struct service *s, const char *user)
+is_admin(const struct service_options *o, const char *user)
 {
-	const struct service_options *opt = &s->opt;
-	struct access_grants *g;
-	bool is;
-
-	if (opt->access == NULL)
+	if (o->access == NULL)
 		return strcmp(user, "uid:0") == 0 ||
 		       accept_is_own_account(user);
-	g = access_grants_new(opt->access, user, opt->group, opt->group_name);
-	is = g != NULL && access_is_admin(g);
-	access_grants_free(g);
-	return is;
+	return access_makes_admin(o->access, user, o->group, o->group_name);
 }
 
 /*
@@ -143,7 +133,8 @@ accept_find_place(struct service *s, const char *user, bool is_unix)
 {
 	if (accept_count_places(s) < s->opt.connections_max)
 		return &s->users;
-	if (is_unix && s->admins.count < s->opt.admins_max && is_admin(s, user))
+	if (is_unix && s->admins.count < s->opt.admins_max &&
+	    is_admin(&s->opt, user))
 		return &s->admins;
 	return make_room(s, user) ? &s->users : NULL;
 }

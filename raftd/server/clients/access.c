@@ -591,6 +591,17 @@ access_is_admin(const struct access_grants *g)
 }
 
 bool
+access_makes_admin(
+    const struct access *a, const char *who, uint32_t group, const char *name)
+{
+	struct access_grants *g = access_grants_new(a, who, group, name);
+	const bool is_admin = g != NULL && access_is_admin(g);
+
+	access_grants_free(g);
+	return is_admin;
+}
+
+bool
 access_reads_all(const struct access_grants *g)
 {
 	return g->reads_all && (g->also == NULL || g->also->reads_all);

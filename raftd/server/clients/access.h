@@ -114,6 +114,9 @@ struct access_grants *access_grants_new(
     const struct access *, const char *who, uint32_t group, const char *name);
 void access_grants_free(struct access_grants *); /* the argument can be NULL */
 bool access_is_admin(const struct access_grants *);
+/* Do the same without grants.  Return false if out of memory. */
+bool access_makes_admin(
+    const struct access *, const char *who, uint32_t group, const char *name);
 /* Return true if a method is refused only because the rules are unknown. */
 bool access_needs_rules(const struct access_grants *, struct mp_span method);
 /* Return true if the client may read every key, or make a backup. */

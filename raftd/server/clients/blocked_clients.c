@@ -11,24 +11,14 @@
 #include "raftd/server/clients/accept.h"
 
 static bool
-has_admin_rule(const struct access *rules, const char *who)
-{
-	struct access_grants *g =
-	    access_grants_new(rules, who, HOST_GROUP_DEFAULT, NULL);
-	const bool has = g != NULL && access_is_admin(g);
-
-	access_grants_free(g);
-	return has;
-}
-
-static bool
 is_admin(const struct service *s, const char *who)
 {
 	const struct access *rules = s->opt.access;
 
-	if (rules == NULL || has_admin_rule(rules, ""))
+	if (rules == NULL ||
+	    access_makes_admin(rules, "", HOST_GROUP_DEFAULT, NULL))
 		return strcmp(who, "uid:0") == 0;
-	return has_admin_rule(rules, who);
+	return access_makes_admin(rules, who, HOST_GROUP_DEFAULT, NULL);
 }
 
 static const struct block *
@@ -197,15 +187,11 @@ find_objection(const struct conn *c, const struct frame *f)
 }
 
 bool
-blocked_has_objection(struct conn *c, const struct frame *f)
+blocked_object(struct conn *c, const struct frame *f)
 {
-	return find_objection(c, f) != NULL;
-}
+	const char *why = find_objection(c, f);
 
-void
-blocked_send_objection(struct conn *c, const struct frame *f)
-{
-	if (f->type == FRAME_REQUEST)
-		conn_send_error(
-		    c, f->msgid, WIRE_USAGE, "%s", find_objection(c, f));
+	if (why != NULL && f->type == FRAME_REQUEST)
+		conn_send_error(c, f->msgid, WIRE_USAGE, "%s", why);
+	return why != NULL;
 }

@@ -26,9 +26,7 @@ bool blocked_refuse(struct conn *, const struct frame *);
 void blocked_pause(struct conn *);
 /* Answer clients.blocks. */
 void blocked_list(struct conn *, const struct frame *);
-/* Return true if a clients.block would be useless or shut out its sender. */
-bool blocked_has_objection(struct conn *, const struct frame *);
-/* Refuse such a clients.block. */
-void blocked_send_objection(struct conn *, const struct frame *);
+/* Refuse a useless or harmful clients.block, and then return true. */
+bool blocked_object(struct conn *, const struct frame *);
 
 #endif

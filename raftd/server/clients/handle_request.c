@@ -781,6 +781,7 @@ static const struct conn_method {
 	unsigned len;
 	enum stage stage;
 	bool (*takes)(struct conn *, const struct frame *);
+	/* NULL: takes() has already answered */
 	void (*handle)(struct conn *, const struct frame *);
 } conn_methods[] = {
     {NAME("hello"), STAGE_ADMITTED, is_request, handle_hello},
@@ -790,8 +791,7 @@ static const struct conn_method {
     {NAME("access.check"), STAGE_ALLOWED, is_unguarded, explain_decision},
     {NAME("access.rights"), STAGE_HAS_ROOM, is_request, explain_own_rights},
     {NAME("access.denied"), STAGE_HAS_ROOM, is_from_server, log_gateway_denial},
-    {NAME("clients.block"), STAGE_ALLOWED, blocked_has_objection,
-	blocked_send_objection},
+    {NAME("clients.block"), STAGE_ALLOWED, blocked_object, NULL},
     {NAME("clients.close"), STAGE_ALLOWED, is_unguarded, close_client},
     {NAME("clients.users"), STAGE_ALLOWED, is_unguarded, list_users},
     {NAME("clients.blocks"), STAGE_ALLOWED, NULL, blocked_list},
@@ -817,7 +817,8 @@ serve(const struct conn_method *m, enum stage stage, struct conn *c,
 	if (m == NULL || m->stage != stage ||
 	    (m->takes != NULL && !m->takes(c, f)))
 		return false;
-	m->handle(c, f);
+	if (m->handle != NULL)
+		m->handle(c, f);
 	return true;
 }
 
