@@ -45,7 +45,6 @@ struct committer {
 	struct own_key reader;
 	struct topic_group *group;
 	struct partitions committed, staged, pending;
-	uint32_t stored;   /* its positions in all topics */
 	bool has_conflict; /* the reader has written a staged position, too */
 	struct mp_buf list;
 	uint32_t count;
@@ -152,7 +151,6 @@ read_positions(struct committer *c)
 
 	c->committed = c->pending = (struct partitions){{0}};
 	c->has_conflict = false;
-	c->stored = 0;
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, c->reader.text, c->reader.len);
@@ -172,8 +170,6 @@ read_positions(struct committer *c)
 	if (mp_read_mapping(&readers, &m) < 0 ||
 	    mp_get(&m, "positions", &list) < 0)
 		return topic_fail_response(cluster);
-	readers = list;
-	(void)mp_read_array(&readers, &c->stored);
 	return note_positions(c, list, &c->committed);
 }
 
@@ -184,37 +180,13 @@ is_missing(const struct committer *c, const struct stream_position *p)
 	       place_position(c, p) != NULL;
 }
 
-static uint32_t
-count_missing(const struct committer *c)
+static bool
+has_missing(const struct committer *c)
 {
-	uint32_t count = 0;
-
 	for (uint32_t i = 0; i < c->saved->positions; i++)
-		count += is_missing(c, c->saved->position[i]);
-	return count;
-}
-
-/*
- * A consumer group usually still has its offsets in the original topic, and may
- * have no room for those of a copy.  That must not keep the copy hidden.  Under
- * the old name, the consumers would continue at a wrong offset.
- */
-static enum wire_status
-report_full_reader(struct committer *c)
-{
-	const struct load_job *j = c->job;
-
-	if (mp_span_compare(load_span(&j->name), load_span(&j->old_name)) == 0)
-		return topic_fail(&c->load->cluster, WIRE_TOO_LARGE,
-		    "reader '%.*s' would have more than %d positions: delete "
-		    "some of its offsets, and repeat the command",
-		    (int)c->reader.len, c->reader.text, STREAM_POSITIONS_MAX);
-	fprintf(stderr,
-	    "raftsnap: reader '%.*s' gets no positions in topic '%.*s', "
-	    "because it would have more than %d\n",
-	    (int)c->reader.len, c->reader.text, (int)j->name.len, j->name.text,
-	    STREAM_POSITIONS_MAX);
-	return WIRE_OK;
+		if (is_missing(c, c->saved->position[i]))
+			return true;
+	return false;
 }
 
 /* ---- transactions -------------------------------------------------------- */
@@ -312,10 +284,8 @@ commit_missing(struct committer *c)
 
 	for (int round = 0; st == WIRE_OK && snaptool_signal == 0; round++) {
 		st = read_positions(c);
-		if (st != WIRE_OK || count_missing(c) == 0)
+		if (st != WIRE_OK || !has_missing(c))
 			break;
-		if (c->stored + count_missing(c) > STREAM_POSITIONS_MAX)
-			return report_full_reader(c);
 		if (round >= ROUNDS_MAX && mono_ms() >= until_ms)
 			return topic_fail(cluster, WIRE_BUSY,
 			    "reader '%.*s' has offsets in an open transaction: "

@@ -282,13 +282,4 @@ before=$(settings_rev)
 load --topic orders --as again later >/dev/null
 ok "load cancels the moves that have begun" \
     test "$(settings_rev)" -gt "$before"
-
-for group in streams logs second; do
-	call $group stream.commit "[\"crowded\", $(jq -nc '[["orders", 0, 1, ""],
-	    (range(4095) | ["other", ., 1, ""])]')]"
-done >/dev/null
-raftsnap save --streams crowded 2>>log
-like "a copy is loaded although a consumer group has no room for its offsets" \
-    "$(raftsnap load --topic orders --as spare crowded 2>&1; echo "=$?")" \
-    "*'crowded' gets no positions in topic 'spare'*=0"
 end
