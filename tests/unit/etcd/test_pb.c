@@ -182,7 +182,7 @@ START_TEST(test_all_json_notations_are_accepted)
 			     &etcd_status_response),
 	    0);
 	ck_assert_str_eq(to_json(&etcd_status_response),
-	    "{\"version\":\"\xf0\x9f\x98\x80\\u000a\"}");
+	    "{\"version\":\"\xf0\x9f\x98\x80\\n\"}");
 	/* The first filter has the value 0, which must not be omitted in a
 	 * list. */
 	ck_assert_int_eq(from_json("{\"create_request\":{\"filters\":["

@@ -61,6 +61,9 @@ put_params(const struct sample *s, struct mp_buf *b)
 			mp_put_fmt(b, "[`1`],");
 		} else if (*p == '[') {
 			mp_put_fmt(b, p[1] == '[' ? "[]," : "[1],");
+		} else if (*p == '{' && s->method->kind == FSM_QUERY) {
+			mp_put_fmt(b, "{'then':[{'get':{'key':`%s`}}]},", name);
+			names++;
 		} else if (*p == '{') {
 			mp_put_fmt(b,
 			    "{'then':[{'put':{'key':`%s`,'value':`%s`}}]},",
@@ -255,8 +258,9 @@ check_value(struct sample s)
 {
 	const char *p = s.method->params;
 
-	if (strstr(p, "value") == NULL && !begins_with(p, "{if") &&
-	    strcmp(s.method->name, "stream.append") != 0)
+	if (s.method->kind == FSM_QUERY ||
+	    (strstr(p, "value") == NULL && !begins_with(p, "{if") &&
+		strcmp(s.method->name, "stream.append") != 0))
 		return;
 	start_with_data(s.ops);
 	server.host->opt.value_len_max = SHORT_MAX;

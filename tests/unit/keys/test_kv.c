@@ -1862,7 +1862,7 @@ START_TEST(test_every_method_is_listed)
 			ck_assert_int_eq(kvhelp_query(&h, m->name), WIRE_USAGE);
 		}
 	}
-	ck_assert_uint_eq(commands, 19);
+	ck_assert_uint_eq(commands, 20);
 	ck_assert_uint_eq(queries, 10);
 }
 END_TEST

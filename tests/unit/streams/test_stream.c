@@ -525,6 +525,7 @@ START_TEST(test_records_may_be_deleted_during_a_scan)
 	ck_assert_int_eq(streamscan_begin(f, mp_span("stream.read", 11),
 			     mp_span(p.data, p.len), true, &s, &err),
 	    WIRE_OK);
+	p.data[p.len - 1] = 1; /* a search for the time 0 needs no scan */
 	ck_assert_int_eq(streamscan_begin(f, mp_span("stream.find", 11),
 			     mp_span(p.data, p.len), true, &find, &err),
 	    WIRE_OK);
