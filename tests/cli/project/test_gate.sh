@@ -123,6 +123,21 @@ is "a share has the checks of the changed files" \
 commit common.c
 like "a change of all files at most doubles a share" "$(share | wc -l)" '[5-8]'
 
+# ---- budgets ----------------------------------------------------------------
+
+printf 'budget slow 30\nslow * - common.c\n' >>.ci/gate.txt
+seq -f '10 check%.0f' 5 >>tests/times.txt
+slow() { # [OPTION]
+	seq 5 | sed 's/.*/check&\tfile&.c/' |
+	    .ci/select "$@" HEAD^ slow 2>"$T/err" | xargs
+}
+commit common.c file4.c
+like "a budget limits the checks, and keeps a changed one" \
+    "$(slow | wc -w) $(slow)" '3 *check4*'
+like "the gate says what it leaves out" "$(cat "$T/err")" \
+    'slow: 2 checks exceed the budget*'
+is "the release check has no budget" "$(slow -a | wc -w)" 5
+
 # ---- mutants ----------------------------------------------------------------
 
 mutants() {
