@@ -193,7 +193,8 @@ host_set_client_output(struct host *h, uint64_t max)
 /*
  * Return true if the result exceeds the output limit of a client connection.
  * The result of a write is always sent, because an error would make the client
- * assume that nothing was written.
+ * assume that nothing was written.  A transaction has limits of its own, which
+ * are the same whether it writes or not.
  */
 static bool
 is_too_long(const struct host *h, const struct request *r,
@@ -204,7 +205,8 @@ is_too_long(const struct host *h, const struct request *r,
 	return max != 0 && r->client != 0 && !r->is_notify &&
 	       !h->requests.reply.failed &&
 	       (kind == CLASS_READ || r->kind == REQUEST_WATCH) &&
-	       len + REPLY_HEAD_LEN_MAX > max;
+	       len + REPLY_HEAD_LEN_MAX > max &&
+	       !mp_span_eq(r->method, "txn.read");
 }
 
 bool
