@@ -118,6 +118,7 @@ process_record(struct tail *t, struct part *p, const struct entry *e)
 	p->origin.own_time = e->own_time != 0 ? e->own_time : e->time;
 	p->from_ms = 0;
 	t->is_unsaved = true;
+	t->unsaved_records++;
 	if (t->left != UINT64_MAX && --t->left == 0)
 		return 0;
 	return t->options->handler != NULL ? tail_store_offsets(t) : -1;
@@ -200,10 +201,21 @@ process_entry(struct tail *t, struct part *p, struct mp_map *m)
 static int
 save_progress(struct tail *t)
 {
-	t->unsaved_len = 0;
+	t->unsaved_len = t->unsaved_records = 0;
 	if (t->options->handler == NULL && !output_flush())
 		return 0;
 	return tail_store_offsets(t);
+}
+
+/*
+ * Return true if the position must be stored before this result is printed.
+ * That takes work for each partition, so wait for as many records.
+ */
+static bool
+must_save(const struct tail *t, const struct client_answer *a)
+{
+	return t->unsaved_records >= t->parts ||
+	       t->unsaved_len + a->result.len > UNSAVED_LEN_MAX;
 }
 
 static bool
@@ -241,8 +253,7 @@ handle_read(struct tail *t, struct part *p, const struct client_answer *a)
 		return tail_fail_bad_response(t);
 	now = origin_of_result(&m, a->cluster);
 	/* Another history needs further requests, and can end the command. */
-	if (t->unsaved_len + a->result.len > UNSAVED_LEN_MAX ||
-	    !origin_continues(&p->origin, &now))
+	if (must_save(t, a) || !origin_continues(&p->origin, &now))
 		status = save_progress(t);
 	if (status < 0)
 		status = tail_enter_history(t, p, &now);

@@ -61,8 +61,8 @@ struct tail {
 	struct group_wait wait[PARTITION_GROUPS_MAX];
 	uint64_t routed_ms;    /* last route_refresh(), as mono_ms() */
 	uint64_t read_wait_ms; /* option `wait` of the next reads */
-	size_t
-	    unsaved_len;  /* of the results that were printed, but not stored */
+	/* The results that were printed, but not stored. */
+	size_t unsaved_len, unsaved_records;
 	uint64_t from_ms; /* the time in --from */
 	uint64_t left;
 	char mark[17]; /* tells its positions from those of other processes */
