@@ -187,6 +187,76 @@ find_kafka_topic(struct tail *t)
 	return t->route.layout.parts > 0 ? 0 : -1;
 }
 
+/* The search for the last entries of a topic, among its other keys. */
+struct search {
+	struct mp_buf before; /* the keys from this one on were seen */
+	uint64_t missing;     /* number of entries */
+	bool has_other_keys;
+	bool has_more;
+};
+
+/* Move t->first back over the entries in a result of `list`. */
+static int
+count_entries(struct tail *t, struct search *s, const struct mp_buf *result)
+{
+	struct mp_cur c = mp_cur(result->data, result->len);
+	struct watch w = {.key = t->watch.key};
+	char id[ENTRY_ID_LEN + 1];
+	struct mp_map m;
+	uint32_t count;
+
+	if (mp_read_mapping(&c, &m) < 0 ||
+	    mp_opt_bool(&m, "more", &s->has_more) < 0 ||
+	    mp_get(&m, "records", &c) < 0 || mp_read_array(&c, &count) < 0)
+		return cli_fail(t->watch.cli, WIRE_PROTOCOL_ERROR,
+		    "the response contains no list of entries");
+	while (s->missing > 0 && count-- > 0 && mp_read_raw(&c, &w.raw) == 0) {
+		const struct mp_span key = watch_get_bytes(&w, "key");
+
+		mp_buf_reset(&s->before);
+		mp_put_raw(&s->before, key.p, key.len);
+		if (watch_entry_id(&w, id)[0] == '\0') {
+			s->has_other_keys = true;
+			continue;
+		}
+		s->missing--;
+		mp_buf_reset(&t->first);
+		mp_put_raw(&t->first, key.p, key.len);
+		mp_put_raw(&t->first, "", 1);
+		t->watch.from = (const char *)t->first.data;
+		if (t->only_new)
+			t->watch.last_sum = topic_entry_sum(w.raw);
+	}
+	return -1;
+}
+
+static int
+list_earlier_keys(struct tail *t, struct search *s)
+{
+	struct cli *cli = t->watch.cli;
+	struct client_answer a;
+	struct mp_buf b = {0};
+	int status = -1;
+
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, t->watch.key, strlen(t->watch.key));
+	mp_put_map(&b, 4);
+	mp_put_kv_bin(&b, "to", s->before.data, s->before.len);
+	mp_put_kv_bool(&b, "reverse", true);
+	mp_put_kv_bool(&b, "keys_only", !t->only_new);
+	mp_put_kv_u64(&b, "limit", s->has_other_keys ? LINES_MAX : s->missing);
+	s->has_more = false;
+	if (cli_try_call(cli, "list", &b, CLIENT_READ, UINT32_MAX, &a) ==
+	    WIRE_DENIED)
+		status = find_kafka_topic(t);
+	if (status < 0)
+		status = a.status == WIRE_OK ? count_entries(t, s, &a.result)
+					     : cli_error(cli, &a.error);
+	mp_buf_release(&b);
+	mp_buf_release(&a.result);
+	return status;
+}
+
 /*
  * Set watch.from so that the output starts `lines` entries before the end of
  * the topic.  watch.from stays NULL if the topic has no entries.
@@ -194,57 +264,20 @@ find_kafka_topic(struct tail *t)
 static int
 find_last_entries(struct tail *t, uint64_t lines)
 {
-	struct cli *cli = t->watch.cli;
-	struct client_answer a;
-	struct mp_span raw, key = {NULL, 0};
-	struct mp_buf b, end;
-	struct mp_cur c;
-	struct mp_map m;
-	uint32_t count = 0;
-	int status = -1;
+	struct search s = {.missing = lines};
+	int status;
 
-	mp_buf_init(&b);
-	mp_put_array(&b, 2);
-	mp_put_bin(&b, t->watch.key, strlen(t->watch.key));
-	mp_put_map(&b, 4);
 	/* The ID of an entry begins with a digit, and ':' is the character
 	 * after '9'.  Therefore, all entries of this topic come before the key
 	 * "TOPIC/:". */
-	join_strings(&end, t->watch.key, ':', "");
-	mp_put_kv_bin(&b, "to", end.data, strlen(t->watch.key) + 1);
-	mp_buf_release(&end);
-	mp_put_kv_bool(&b, "reverse", true);
-	mp_put_kv_bool(&b, "keys_only", !t->only_new);
-	mp_put_kv_u64(&b, "limit", lines);
-	if (cli_try_call(cli, "list", &b, CLIENT_READ, UINT32_MAX, &a) ==
-	    WIRE_DENIED)
-		status = find_kafka_topic(t);
-	if (status < 0 && a.status != WIRE_OK)
-		status = cli_error(cli, &a.error);
-	c = mp_cur(a.result.data, a.result.len);
-	if (status < 0 &&
-	    (mp_read_mapping(&c, &m) < 0 || mp_get(&m, "records", &c) < 0 ||
-		mp_read_array(&c, &count) < 0))
-		status = cli_fail(cli, WIRE_PROTOCOL_ERROR,
-		    "the response contains no list of entries");
-	while (status < 0 && count-- > 0 && mp_read_raw(&c, &raw) == 0) {
-		struct mp_cur record = mp_cur_span(raw);
-
-		if (mp_read_mapping(&record, &m) == 0)
-			(void)mp_get_bytes(&m, "key", &key, SIZE_MAX);
-		if (t->only_new)
-			t->watch.last_sum = topic_entry_sum(raw);
-	}
-	if (key.len > 0) {
-		mp_put_raw(&t->first, key.p, key.len);
-		mp_put_raw(&t->first, "", 1);
-		t->watch.from = (const char *)t->first.data;
-	} else if (status < 0) {
-		status = find_kafka_topic(t);
-	}
-	mp_buf_release(&b);
-	mp_buf_release(&a.result);
-	return status;
+	mp_put_raw(&s.before, t->watch.key, strlen(t->watch.key));
+	mp_put_raw(&s.before, ":", 1);
+	while ((status = list_earlier_keys(t, &s)) < 0 && s.missing > 0 &&
+	       s.has_more)
+		cli_restart_timeout(t->watch.cli);
+	mp_buf_release(&s.before);
+	return status < 0 && t->watch.from == NULL ? find_kafka_topic(t)
+						   : status;
 }
 
 /*

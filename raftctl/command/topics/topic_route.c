@@ -56,21 +56,21 @@ read_layout(struct topic_route *r, bool is_stale, unsigned flags,
 	return a->status;
 }
 
-/* Return true if a result of `list` has a key that is long enough for an ID. */
+/* Return true if a result of `list` has an entry below "TOPIC/". */
 static bool
-has_entry(const struct topic_route *r, const struct mp_buf *result)
+has_entry(const char *prefix, const struct mp_buf *result)
 {
 	struct mp_cur c = mp_cur(result->data, result->len);
-	struct mp_span key;
+	struct watch w = {.key = prefix};
+	char id[ENTRY_ID_LEN + 1];
 	struct mp_map m;
 	uint32_t count;
 
 	if (mp_read_mapping(&c, &m) < 0 || mp_get(&m, "records", &c) < 0 ||
 	    mp_read_array(&c, &count) < 0)
 		return false;
-	while (count-- > 0 && mp_read_mapping(&c, &m) == 0)
-		if (mp_get_bytes(&m, "key", &key, SIZE_MAX) == 0 &&
-		    key.len == strlen(r->topic) + 1 + ENTRY_ID_LEN)
+	while (count-- > 0 && mp_read_raw(&c, &w.raw) == 0)
+		if (watch_entry_id(&w, id)[0] != '\0')
 			return true;
 	return false;
 }
@@ -94,10 +94,11 @@ find_entries(struct topic_route *r, bool is_stale, unsigned flags,
 	mp_put_kv_bin(&b, "to", key, len);
 	mp_put_kv_bool(&b, "keys_only", true);
 	mp_put_kv_u64(&b, "limit", 16);
+	key[len - 1] = '\0';
 	r->is_shadowed =
 	    cli_try_call(r->cli, "list", &b, CLIENT_READ | flags,
 		is_stale ? REFRESH_MS : UINT32_MAX, a) == WIRE_OK &&
-	    has_entry(r, &a->result);
+	    has_entry(key, &a->result);
 	mp_buf_release(&b);
 	mp_buf_release(&a->result);
 	/* A client can have rights only in the stream groups. */

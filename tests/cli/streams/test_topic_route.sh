@@ -62,6 +62,47 @@ must_fail "a stream group refuses the cursor of a key-value group" 65 \
     raftctl -g a tail --cursor entry clicks
 is "group 1 has got no entry" "$(raftctl ls clicks)" ""
 
+# ---- a reader that is killed ------------------------------------------------
+
+# Each partition has more than a pipe holds, but all have less than 1 MiB.
+record long "3=$a"
+call a stream.create '["long", [0, 1, 2], {}]'
+for p in 0 1 2; do
+	seq -f "$p-%098g" 2000 | raftctl append -p $p long
+done
+mkfifo pipe
+for position in "--reader killed" "--cursor killed"; do
+	# shellcheck disable=SC2086 # split the option
+	raftctl tail -f $position long >pipe &
+	killed=$!
+	child $killed
+	{ head -n 4100 >out && kill -s KILL $killed && wait $killed; } <pipe
+	# shellcheck disable=SC2086 # split the option
+	is "after SIGKILL, tail $position repeats only the last partition" \
+	    "$(raftctl tail $position long | cut -c 1 | uniq)" 2
+done
+
+# ---- ordinary keys below the name of a topic --------------------------------
+
+raftctl append notes first
+raftctl append notes second
+for key in 1 2024-report 2024-report-final.pdf; do # as long as an ID
+	raftctl put "clicks/$key" x
+	raftctl put "notes/$key" x
+done
+for start in "" "-n 1" --all "--from 1h" "--reader new" "-f --count 3"; do
+	# shellcheck disable=SC2086 # split the option
+	is "other keys do not hide Kafka's topic from tail $start" \
+	    "$(timeout 30 raftctl tail $start clicks | xargs)" "zero one two"
+done
+must_fail "nor from ask" 64 raftctl ask clicks x
+is "tail -n does not count them" "$(printed tail -n 1 notes)" second
+raftctl tail -n 0 --cursor end notes
+raftctl append notes third
+is "tail -n 0 starts after the last entry" \
+    "$(printed tail --cursor end notes)" third
+raftctl del --prefix clicks/ >out
+
 # ---- a topic of the same name in group 1 ------------------------------------
 
 raftctl -g 1 append clicks hidden
