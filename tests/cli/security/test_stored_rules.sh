@@ -71,6 +71,8 @@ ok "show prints the text, with plain line ends" cmp rules shown
 first=$(version)
 is "the same text keeps its version" \
     "$(raftctl -j access set shown | jq -c '[.version, .changed]')" "[$first,false]"
+is "a missing final newline is added" \
+    "$(printf %s "$(cat rules)" | raftctl -j access set - | jq .changed)" false
 
 # ---- what is refused --------------------------------------------------------
 
@@ -82,6 +84,9 @@ like "the error has the missing rule" "$(cat "$T/err")" "*'cn:admin admin'*"
 printf 'cn:admin admin\ncn:web write * a/ b/\n' >bad
 must_fail "a rule with two prefixes" 65 raftctl access set bad
 like "the error has its line" "$(cat "$T/err")" "*line 2: *one key prefix*"
+printf 'cn:admin admin # \303\274\n# M\374ller\n' >bad
+must_fail "a comment in Latin-1" 65 raftctl access set bad
+like "the error has its line and cause" "$(cat "$T/err")" "*line 2 *UTF-8*"
 must_fail "an empty file" 65 raftctl access set /dev/null
 must_fail "a missing file" 66 raftctl access set missing
 { cat rules && yes '# filler'; } | head -c 262145 >bad
