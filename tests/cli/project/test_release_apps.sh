@@ -22,7 +22,11 @@ etcd_get() { # USER PASSWORD KEY
 # Check the job queue, the etcd users and the Kafka data of release $name.
 check_apps() {
 	level=$(cat "$data"/apps/1/snap/*.snap | snapshot_level)
+	# etcd's authentication is enabled, and the Kafka clients have no names.
+	# raftkit-upgrades(7) has this step for such a cluster.
+	export RAFT_AUTH_EXEMPT='*'
 	lab -d "$data/apps"
+	unset RAFT_AUTH_EXEMPT
 	ok "$name: a server starts from the archived data of applications" \
 	    raftctl -t 60s wait healthy
 	ok "$name: it reaches the highest level" \
