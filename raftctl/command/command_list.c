@@ -93,10 +93,10 @@ static const struct command_form cert_verbs[] = {
     {0},
 };
 static const struct command_form access_verbs[] = {
-    {.verb = "check", .kinds = {NOTHING, NOTHING, KEYS}},
-    {.verb = "rights"},
     {.verb = "set"},
     {.verb = "show"},
+    {.verb = "rights"},
+    {.verb = "check", .kinds = {NOTHING, NOTHING, KEYS}},
     {0},
 };
 static const struct command_form user_verbs[] = {

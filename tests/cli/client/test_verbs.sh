@@ -21,6 +21,8 @@ members=$(raftctl members -j | jq -r '"\(.id)=\(.address)"' | paste -sd ,)
 printf '#!/bin/sh\necho edited >"$1"\n' >"$T/editor"
 chmod +x "$T/editor"
 echo secret >"$T/password"
+echo "* admin" >"$T/rules"
+printf "* admin\ncn:a read\n" >"$T/others"
 EDITOR=$T/editor
 export EDITOR
 
@@ -85,6 +87,11 @@ cat >"$T/verbs" <<END
 0 user ls
 0 user rm u
 1 user rm u
+0 access set $T/rules
+1 access set --if-version 1 $T/others
+0 access show
+0 access rights
+0 access check cn:a read key
 0 status
 0 status --all
 0 members
