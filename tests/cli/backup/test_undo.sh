@@ -17,7 +17,7 @@ undo() { # DIRECTORY
 	raftctl put tick tock
 	wait_for 20 raftsnap -d "$dir" \
 	    --at "rev:$(raftctl get -j tick | jq .mod_rev)" info
-	dir=$1 sh -c 'sleep() { :; }; . ./runbook'
+	dir=$1 socket=$(client_of 1) sh -c 'sleep() { :; }; . ./runbook'
 }
 
 raftctl put config outdated

@@ -87,7 +87,8 @@ auth disable '{}'
 ok "the ports open when authentication ends" wait_for 60 ports_say shop yes
 
 auth enable '{}'
-printf '%s\n' 'cn:root admin' 'cn:shop write * pay/' >rules
+printf '%s\n' "uid:$(id -u) admin" 'cn:root admin' 'cn:shop write * pay/' \
+    >rules
 ok "the second step works" as root raftctl access set rules
 ok "rules replace the role" ports_say shop yes
 ok "rules replace the exemption" ports_say operator no
