@@ -1187,17 +1187,6 @@ host_blocks(const struct host *h, struct mp_span *value)
 	return h->ops->keys != NULL ? h->ops->keys->blocks(h->fsm, value) : 0;
 }
 
-uint64_t
-host_current_rev(struct host *h)
-{
-	struct current_rev *c = &h->replicate.current_rev;
-
-	if (!c->is_wanted)
-		*c = (struct current_rev){.is_wanted = true, .rev = UINT64_MAX};
-	core_update_current_rev(h);
-	return c->rev;
-}
-
 struct wal *
 host_wal(struct host *h)
 {

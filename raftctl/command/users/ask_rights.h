@@ -6,9 +6,9 @@
 
 #include "raftctl/cli/cli.h"
 
-/* These functions run `access rights` and `access check`. */
+/* Run `access rights`. */
 int ask_own_rights(struct cli *);
-/* An empty key means all keys. */
+/* Run `access check`.  An empty key means all keys. */
 int ask_right(
     struct cli *, const char *client, const char *right, const char *key);
 

@@ -20,7 +20,7 @@ enum { OPTION_IF_VERSION };
 
 const struct program_option cmd_access_options[] = {
     [OPTION_IF_VERSION] = {"if-version", 0, "N",
-	"set: only if the stored rules have version N; 0: none"},
+	"set: only if the rules have version N; 0: none"},
     {0},
 };
 

@@ -7,7 +7,7 @@
 
 #include "raftd/fsm/fsm.h"
 
-/* This is fsm_history_ops.poll. */
+/* Answer a wait for changes, see fsm_history_ops.poll. */
 enum wire_status streamchanges_poll(const struct fsm *, struct mp_span params,
     uint64_t *since, bool now, struct mp_buf *reply, struct wire_error *);
 

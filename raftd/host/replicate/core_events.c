@@ -186,6 +186,17 @@ handle_current_rev(struct host *h, const struct raft_output *o)
 	core_update_current_rev(h);
 }
 
+uint64_t
+host_current_rev(struct host *h)
+{
+	struct current_rev *c = &h->replicate.current_rev;
+
+	if (!c->is_wanted)
+		*c = (struct current_rev){.is_wanted = true, .rev = UINT64_MAX};
+	core_update_current_rev(h);
+	return c->rev;
+}
+
 /*
  * Return true until the leader has answered the read for host_current_rev().
  * A doubt must last that long.  Afterwards the server is in sync, and can get a

@@ -53,7 +53,7 @@ tick_note_clock(struct host *h)
 	const bool is_correct =
 	    (noted > wall ? noted - wall : wall - noted) < CLOCK_SLACK_MS;
 	const bool is_near =
-	    h->identity.streams ||
+	    h->ops->keys == NULL ||
 	    h->log.last < h->replicate.clock_note_index + CLOCK_NOTE_ENTRIES;
 
 	if (h->st.role != RAFT_LEADER || h->broken ||

@@ -14,7 +14,7 @@
 
 #include "raftctl/lib/wire/blocks.h"
 #include "raftctl/lib/wire/mp.h"
-#include "raftd/server/root_users.h"
+#include "raftd/server/children/root_users.h"
 
 struct errtext;
 struct host;

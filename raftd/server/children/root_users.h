@@ -4,8 +4,8 @@
  *
  * Threads: the event thread of the first process.
  */
-#ifndef RAFTD_SERVER_ROOT_USERS_H
-#define RAFTD_SERVER_ROOT_USERS_H
+#ifndef RAFTD_SERVER_CHILDREN_ROOT_USERS_H
+#define RAFTD_SERVER_CHILDREN_ROOT_USERS_H
 
 #include "raftd/host/host.h"
 

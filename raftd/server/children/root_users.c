@@ -1,7 +1,7 @@
 /*
  * root_users.c - find the etcd users with the role root.
  */
-#include "raftd/server/root_users.h"
+#include "raftd/server/children/root_users.h"
 
 #include <string.h>
 
