@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "raftctl/command/keys/watch_changes.h"
-#include "raftctl/lib/client/shared_loop.h"
 #include "raftctl/lib/kafka/topic_calls.h"
 #include "raftctl/lib/wire/registry.h"
 

@@ -13,7 +13,6 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/client/client_internal.h"
 #include "raftctl/lib/client/discover.h"
-#include "raftctl/lib/client/lend.h"
 #include "raftctl/lib/client/settings.h"
 #include "raftctl/lib/client/tls_environment.h"
 #include "raftctl/lib/wire/registry.h"

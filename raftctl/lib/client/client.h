@@ -314,6 +314,12 @@ void client_use_trace(struct client *, const struct trace_context *);
  */
 struct call *client_last_call(const struct client *);
 /*
+ * Insert bytes at position `at` of the params of a call that has just begun,
+ * see client_last_call().  The bytes must stay valid until the callback runs,
+ * or until the client is freed.  The call must not have CLIENT_SESSION.
+ */
+void client_lend(struct call *, size_t at, struct mp_span bytes);
+/*
  * Let the servers apply the write `second` only after `first` has succeeded.
  * Both have CLIENT_SESSION, and were begun in this turn.  `second` ends with
  * WIRE_CONDITION if `first` has failed, or if a retry has reversed their order.
@@ -397,6 +403,13 @@ struct client_notice {
 };
 
 int client_sync_open(
+    const struct client_config *, struct client_sync **, struct errtext *);
+/*
+ * Like client_sync_open(), but use the loop of `owner`, which must be closed
+ * last.  A command can then wait for calls in several groups at once.  If
+ * `owner` is NULL, create a loop.
+ */
+int client_sync_open_beside(struct client_sync *owner,
     const struct client_config *, struct client_sync **, struct errtext *);
 void client_sync_close(struct client_sync *);
 uint32_t client_sync_group(const struct client_sync *);

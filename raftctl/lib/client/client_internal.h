@@ -149,7 +149,7 @@ struct conn {
 	struct mp_buf out; /* out.data[out_sent..len) is unsent */
 	size_t out_sent;
 	/* The unsent lent bytes of a call belong at position lent_at of `out`.
-	 * Only one call at a time has such bytes; otherwise `lender` is NULL. */
+	 * At most one call has such bytes; without one, `lender` is NULL. */
 	const struct call *lender;
 	struct mp_span lent;
 	size_t lent_at;

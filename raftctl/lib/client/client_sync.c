@@ -11,7 +11,6 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/event_loop.h"
 #include "raftctl/lib/client/client_internal.h"
-#include "raftctl/lib/client/shared_loop.h"
 
 struct queued {
 	STAILQ_ENTRY(queued) link;

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/client/lend.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/gateway_common/os/os_process.h"
 #include "raftd/gateway_common/upstream.h"

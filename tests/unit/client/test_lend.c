@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include "raftctl/lib/client/client.h"
-#include "raftctl/lib/client/lend.h"
 #include "raftctl/lib/wire/frame.h"
 #include "tests/common/suite.h"
 
