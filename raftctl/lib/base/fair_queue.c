@@ -240,7 +240,7 @@ void
 fair_release(struct fair_queue *q)
 {
 	while (q->count > 0)
-		(void)fair_take(q);
+		fair_remove(count_turn(q));
 }
 
 void *
