@@ -18,7 +18,7 @@
 #define TURNS_MAX 100000
 #define LONG_MS 60000
 
-static char dir[] = "/tmp/test_lend.XXXXXX";
+static char dir[32];
 static struct sockaddr_un address = {.sun_family = AF_UNIX};
 static struct event_base *base;
 static struct client_set *set;
@@ -33,6 +33,8 @@ setup(void)
 {
 	struct errtext et;
 
+	ended = 0;
+	(void)snprintf(dir, sizeof(dir), "/tmp/test_lend.XXXXXX");
 	ck_assert_ptr_nonnull(mkdtemp(dir));
 	(void)snprintf(address.sun_path, sizeof(address.sun_path), "%s/s", dir);
 	listener = socket(AF_UNIX, SOCK_STREAM, 0);
