@@ -202,7 +202,11 @@ parse_rules(struct mp_span value)
 	if (allowed < 0)
 		return;
 	assert(mp_read_mapping(&c, &m) == 0);
-	assert(reply_list(&m, "rules", &c, &count) == 0);
+	/* The sum applies only to a single list. */
+	if (mp_get(&m, "open", &c) == 0 || mp_get(&m, "also", &c) == 0)
+		return;
+	if (reply_list(&m, "rules", &c, &count) < 0)
+		count = 0;
 	for (; count > 0; count--) {
 		assert(mp_read_raw(&c, &rule) == 0);
 		mp_buf_init(&b);
