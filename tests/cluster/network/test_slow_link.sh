@@ -256,6 +256,10 @@ run_users() {
 	echo other | far '' raftctl user passwd alice
 	far '*alice*' raftctl user ls
 	far '' raftctl user rm alice
+	echo '* admin' | far '*' raftctl access set -
+	far '? admin' raftctl access show
+	far '*admin*' raftctl access rights
+	far '*' raftctl access check cn:web read key
 }
 
 run_loadgen() {
