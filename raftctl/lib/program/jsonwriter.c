@@ -153,7 +153,7 @@ put_hex(struct mp_buf *b, struct mp_span s)
 	put_text(b, "\"");
 }
 
-/* The forms of a byte string.  Here, OUTPUT_AUTO stands for text. */
+/* The forms of a byte string.  Here, OUTPUT_AUTO means text. */
 static const struct form {
 	const char *suffix;
 	void (*put)(struct mp_buf *, struct mp_span);
@@ -328,7 +328,7 @@ jsonwriter_bytes(struct jsonwriter *w, const char *name, struct mp_span s,
 
 static int put_value(struct jsonwriter *, struct mp_cur *);
 
-/* Write a str or bin whose name cannot tell the encoding. */
+/* Write a str or bin that has no name to mark its encoding. */
 static void
 put_unnamed_bytes(struct jsonwriter *w, struct mp_span s)
 {

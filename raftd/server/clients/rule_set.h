@@ -18,7 +18,7 @@ struct rule_set {
 	struct access *file, *stored; /* NULL: there are none */
 	struct access *unknown;	      /* see access_new_unknown() */
 	struct access *roots;	 /* see access_new_roots(); NULL: not needed */
-	bool lacks_roots;	 /* their memory is missing, so admit nobody */
+	bool lacks_roots;	 /* no memory for them: refuse all clients */
 	uint64_t stored_version; /* as in struct stored_rules */
 	/* This grows with each change, which frees the previous rules.  0:
 	 * there have never been rules. */
