@@ -287,11 +287,15 @@ read_zeros(const struct process *d, void *out, size_t len)
 	return true;
 }
 
-/* Skip the delay of a failed login, during which requests would pile up. */
+/*
+ * Skip the delay of a failed login, during which requests would pile up.  The
+ * pause between two polls has the same length, and must stay.
+ */
 static bool
 start_timer(struct timer *t, uint64_t ns)
 {
 	const bool skips = kafka.process.has_logins && t->period_ns == 0 &&
+			   t != kafka.cluster.timer &&
 			   ns == SASL_FAILURE_DELAY_MS * TIMER_MS;
 
 	return start_real_timer(t, skips ? 0 : ns);
