@@ -4,6 +4,7 @@
 #include "raftd/host/stored_rules.h"
 
 #include "raftd/host/base/base.h"
+#include "raftd/host/dispatch/dispatch.h"
 
 static uint64_t
 get_rev(const struct host *h, struct mp_span *text)
@@ -17,16 +18,11 @@ has_pending_change(const struct host *h)
 {
 	for (uint64_t i = h->applied + 1; i <= h->recent.last; i++) {
 		const struct recent_slot *s = recent_at(&h->recent, i);
-		struct mp_span method;
-		struct mp_cur c;
 		struct record r;
 
 		if (s == NULL ||
-		    record_read(s->blob->data + s->offset, s->size, &r) == 0)
-			return true;
-		c = mp_cur(r.payload, r.len);
-		if (mp_read_bytes(&c, &method) == 0 &&
-		    mp_span_eq(method, "access.set"))
+		    record_read(s->blob->data + s->offset, s->size, &r) == 0 ||
+		    apply_sets_rules(&r))
 			return true;
 	}
 	return false;

@@ -215,6 +215,28 @@ count_for_turn(uint64_t waiting)
 	return count < waiting ? count : waiting;
 }
 
+bool
+apply_sets_rules(const struct record *r)
+{
+	struct mp_cur c = mp_cur(r->payload, r->len);
+	struct mp_span method;
+
+	return mp_read_bytes(&c, &method) == 0 &&
+	       mp_span_eq(method, "access.set");
+}
+
+/*
+ * Return true if an entry must be on this server's disk before it is applied.
+ * Without the first access rules in its log, the server would allow everything
+ * again after a loss of power.
+ */
+static bool
+waits_for_disk(const struct host *h, const struct record *r)
+{
+	return r->index > h->st.durable && h->report.rules.rev == 0 &&
+	       apply_sets_rules(r);
+}
+
 int
 apply_committed(struct host *h)
 {
@@ -237,7 +259,7 @@ apply_committed(struct host *h)
 			return -1;
 		/* The entry was sealed or checked when it arrived. */
 		(void)record_decode(s->blob->data + s->offset, &r);
-		if (removal_check_entry(h, &r))
+		if (waits_for_disk(h, &r) || removal_check_entry(h, &r))
 			break;
 		paused = apply_and_answer(h, &r);
 		if (paused < 0)

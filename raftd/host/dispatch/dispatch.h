@@ -57,6 +57,8 @@ void dispatch_handle_answer(
  * or <0 if applying fails.
  */
 int apply_committed(struct host *);
+/* Return true if the entry stores access rules. */
+bool apply_sets_rules(const struct record *);
 /*
  * Apply one entry during replay, unless it removes the group.  No request is
  * waiting for the result.

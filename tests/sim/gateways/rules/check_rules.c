@@ -99,9 +99,8 @@ check_rules_enforced(struct rights *r, unsigned node, uint64_t version)
 		    "rules: n%u enforces version %" PRIu64 ", but must know "
 		    "version %" PRIu64,
 		    node + 1, version, promised);
-	} else if (version != 0 && !r->stored->has_enforced[node]) {
-		r->stored->has_enforced[node] = get_status(r, node).durable >=
-						ledger_find(r->ledger, version);
+	} else if (version != 0) {
+		r->stored->has_enforced[node] = true;
 	}
 }
 

@@ -13,9 +13,7 @@
  *	- that its status has reported, which `raftctl access set` counts;
  *	- that the cluster had when the node began with an empty disk.
  *
- * A node that has enforced stored rules must never be without them, once its
- * own log has synced their entry.  Before that, a loss of power makes it like a
- * node that never got the entry, and its status has not reported them.
+ * A node that has enforced stored rules must never be without them.
  */
 #ifndef TESTS_SIM_GATEWAYS_RULES_CHECK_RULES_H
 #define TESTS_SIM_GATEWAYS_RULES_CHECK_RULES_H
