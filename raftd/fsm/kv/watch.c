@@ -15,14 +15,15 @@
 #define REPLY_EVENTS_MAX (MP_OBJECTS_MAX / 36)
 /* Bytes of a reply that may end within a revision.  Many can be open. */
 #define PART_BYTES (64u << 10)
-/* A poll that is this many changes behind tries watch_skip() first. */
+/* A poll of a prefix that is this many changes behind tries watch_skip(). */
 #define SKIP_CHANGES_MIN 2048
+/* Versions that watch_skip() may read, and other changes between two tries. */
 #define SKIP_SCANS 256
 /*
- * Versions that is_quiet() may read.  It cannot wait for the next turn, so it
- * gets the minimum even if this turn has no scans left.
+ * is_quiet() and a poll whose time is over cannot wait for the next turn, so
+ * they get this many scans even if this turn has none left.
  */
-#define QUIET_SCANS_MIN 1024
+#define SCANS_MIN 1024
 #define QUIET_SCANS_MAX 65536
 
 static bool
@@ -80,6 +81,32 @@ event_size(const struct record *r, bool prev)
 	       (older == NULL ? 0 : record_size(older));
 }
 
+/* A walk through the changes for one poll. */
+struct change_walk {
+	const struct kv_args *args;
+	uint64_t scans, scans_max;
+	uint32_t misses; /* changes of other keys since the last match */
+	bool may_skip;
+};
+
+/* Return the index of the change to look at after change i. */
+static size_t
+step_over(const struct fsm *f, struct change_walk *w, size_t i, bool matches)
+{
+	const struct key_set keys = {
+	    .key = w->args->key, .prefix = w->args->prefix};
+	uint64_t rev;
+
+	w->scans++;
+	w->misses = matches ? 0 : w->misses + 1;
+	if (w->misses < SKIP_SCANS || !w->may_skip)
+		return i + 1;
+	rev = record_mod_rev(kvstore_change(f, i)) - 1;
+	w->misses = 0;
+	w->may_skip = watch_skip(f, &keys, SKIP_SCANS, &rev);
+	return MAX(i + 1, kvstore_since(f, rev));
+}
+
 /*
  * Select the changes for a reply, beginning with the change at index i.  Select
  * as many whole revisions as fit, or with `offset` also a part of one.  Set
@@ -88,33 +115,37 @@ event_size(const struct record *r, bool prev)
  * number of selected changes that match the watch.
  */
 static uint32_t
-select_changes(const struct fsm *f, const struct kv_args *a, size_t i,
-    size_t *end, uint64_t *rev, bool *is_too_long)
+select_changes(const struct fsm *f, struct change_walk w, size_t i, size_t *end,
+    uint64_t *rev, bool *is_too_long)
 {
+	const struct kv_args *a = w.args;
 	uint64_t limit = a->has.limit ? a->limit : WIRE_LIST_LIMIT_MAX;
-	uint64_t scans = progress_scans_left(f->progress);
 	const struct record *r;
 	uint32_t count = 0, earlier = 0; /* events before the last revision */
-	size_t bytes = 0, begin = i;
+	size_t bytes = 0;
 
-	for (; (r = kvstore_change(f, i)) != NULL; i++) {
+	while ((r = kvstore_change(f, i)) != NULL) {
 		if ((count >= limit || bytes >= WIRE_LIST_BYTES_MAX ||
-			i - begin >= scans) &&
+			w.scans >= w.scans_max) &&
 		    record_mod_rev(r) != *rev)
 			break;
 		if (record_mod_rev(r) != *rev)
 			earlier = count;
 		*rev = record_mod_rev(r);
-		if (!matches_watch(a, r))
+		if (!matches_watch(a, r)) {
+			i = step_over(f, &w, i, false);
+			*rev = record_mod_rev(kvstore_change(f, i - 1));
 			continue;
+		}
 		if (a->has.offset && (count >= limit || bytes >= PART_BYTES)) {
 			--*rev;
 			break;
 		}
 		count++;
 		bytes += event_size(r, a->prev);
+		i = step_over(f, &w, i, true);
 	}
-	progress_add_scans(f->progress, i - begin);
+	progress_add_scans(f->progress, w.scans);
 	/* A large revision gets a reply of its own. */
 	if ((count > REPLY_EVENTS_MAX || bytes > WIRE_ANSWER_LEN_MAX) &&
 	    earlier > 0) {
@@ -198,7 +229,7 @@ static bool
 is_quiet(const struct fsm *f, const struct fsm_watch *want, uint64_t oldest)
 {
 	const uint64_t turn = progress_scans_left(f->progress);
-	const uint64_t max = MIN(MAX(turn, QUIET_SCANS_MIN), QUIET_SCANS_MAX);
+	const uint64_t max = MIN(MAX(turn, SCANS_MIN), QUIET_SCANS_MAX);
 	uint64_t left = max;
 	const bool quiet =
 	    quiet_between(f, &want->keys, want->since, oldest, &left);
@@ -270,6 +301,7 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 	    .keys = {.key = a.key, .prefix = a.prefix}, .needs_prev = a.prev};
 	uint64_t from = *since, rev = watch_oldest(f, a.prev);
 	bool resumes = from == UINT64_MAX || from < rev;
+	struct change_walk walk = {.args = &a};
 	bool is_too_long = false;
 	uint32_t count = 0;
 	size_t i, end;
@@ -303,16 +335,19 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 		from = rev;
 	i = end = kvstore_since(f, from);
 	rev = from;
-	if (from >= f->floor &&
-	    f->history.changes.count - i >= SKIP_CHANGES_MIN) {
-		progress_add_scans(f->progress, SKIP_SCANS);
+	walk.may_skip = from >= f->floor;
+	if (walk.may_skip &&
+	    f->history.changes.count - i >= (a.prefix ? SKIP_CHANGES_MIN : 2)) {
+		progress_add_scans(f->progress, a.prefix ? SKIP_SCANS : 1);
 		if (watch_skip(f, &want.keys, SKIP_SCANS, &rev))
 			i = end = kvstore_since(f, rev);
 	}
 	if (a.has.offset && rev == a.since)
 		i = end = i + MIN(a.offset, kvstore_since(f, rev + 1) - i);
+	walk.scans_max =
+	    MAX(progress_scans_left(f->progress), now ? SCANS_MIN : 0);
 	if (rev < f->rev)
-		count = select_changes(f, &a, i, &end, &rev, &is_too_long);
+		count = select_changes(f, walk, i, &end, &rev, &is_too_long);
 	*since = rev;
 	if (count == 0 && !now)
 		return rev < f->rev ? WIRE_NOT_APPLIED : WIRE_ABSENT;
@@ -341,8 +376,14 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 	mp_put_kv_u64(reply, "group", f->group);
 	mp_put_str(reply, "events");
 	mp_put_array(reply, count);
-	for (; i < end; i++)
-		if (matches_watch(&a, kvstore_change(f, i)))
-			put_watch_event(f, reply, kvstore_change(f, i), a.prev);
+	while (count > 0) {
+		const struct record *r = kvstore_change(f, i);
+		const bool matches = matches_watch(&a, r);
+
+		if (matches)
+			put_watch_event(f, reply, r, a.prev);
+		count -= matches;
+		i = step_over(f, &walk, i, matches);
+	}
 	return WIRE_OK;
 }

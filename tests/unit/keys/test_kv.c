@@ -1662,23 +1662,44 @@ START_TEST(test_watch_skips_other_changes_in_several_turns)
 {
 	uint64_t at;
 
+	/* The prefix has too many keys to look at each of them. */
+	put_many('w', 300);
 	put_many('k', 2000);
 	put("wanted", "x");
 	kv_ops.keys->allow(h.f, 1500);
 	ck_assert_int_eq(
-	    watch("wanted", false, 0, 9, &at, false), WIRE_NOT_APPLIED);
-	ck_assert_uint_eq(at, 1500);
+	    watch("w", true, 300, 9, &at, false), WIRE_NOT_APPLIED);
+	ck_assert_uint_eq(at, 1800);
 	kv_ops.keys->allow(h.f, 1500);
 	ck_assert_int_eq(
 	    kv_ops.history->poll(h.f, mp_span(h.params.data, h.params.len), &at,
 		false, &h.reply, &h.err),
 	    WIRE_OK);
-	assert_events(2001, "+wanted=x@2001 ");
+	assert_events(2301, "+wanted=x@2301 ");
 	/* After a timeout, the answer contains the revision that the scan
 	 * reached. */
 	kv_ops.keys->allow(h.f, 1500);
-	ck_assert_int_eq(watch("wanted", false, 0, 9, &at, true), WIRE_OK);
-	assert_events(1500, "");
+	ck_assert_int_eq(watch("w", true, 300, 9, &at, true), WIRE_OK);
+	assert_events(1800, "");
+	kv_ops.keys->allow(h.f, UINT64_MAX);
+}
+END_TEST
+
+START_TEST(test_watch_of_few_keys_needs_no_scans_of_the_turn)
+{
+	uint64_t at;
+
+	put_many('k', 3000);
+	put("wanted", "x");
+	put_many('l', 3000);
+	del("wanted");
+	put_many('m', 3000);
+	kv_ops.keys->allow(h.f, 0);
+	for (int is_prefix = 0; is_prefix <= 1; is_prefix++) {
+		ck_assert_int_eq(
+		    watch("wanted", is_prefix, 0, 9, &at, true), WIRE_OK);
+		assert_events(9002, "+wanted=x@3001 -wanted=@6002 ");
+	}
 	kv_ops.keys->allow(h.f, UINT64_MAX);
 }
 END_TEST
@@ -1943,6 +1964,7 @@ main(void)
 	    test_watch_waits_for_matching_changes,
 	    test_future_revision_is_awaited_then_refused,
 	    test_watch_skips_other_changes_in_several_turns,
+	    test_watch_of_few_keys_needs_no_scans_of_the_turn,
 	    test_watch_never_splits_a_revision,
 	    test_previous_values_count_toward_the_answer_size,
 	    test_watch_of_deleted_history_is_refused,
