@@ -9,7 +9,8 @@
  */
 #include <endian.h>
 #include <errno.h>
-#include <sha2.h>
+#include <openssl/evp.h>
+#include <openssl/sha.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -53,7 +54,7 @@ struct snapshot {
 	uint8_t compacted[REVISION_LEN];
 	struct bolt *file;
 	uint64_t left; /* bytes that were not sent yet */
-	SHA2_CTX sha;
+	EVP_MD_CTX *sha;
 };
 
 /* ---- content of the file ------------------------------------------------- */
@@ -225,17 +226,19 @@ send_next(struct exchange *x, struct snapshot *s)
 {
 	uint8_t digest[SHA256_DIGEST_LENGTH];
 	struct mp_buf node;
+	bool has_node;
 
 	mp_buf_init(&node);
-	if (!bolt_next(s->file, &node)) {
-		SHA256Final(digest, &s->sha);
+	has_node = bolt_next(s->file, &node);
+	if (node.failed ||
+	    (has_node ? EVP_DigestUpdate(s->sha, node.data, node.len)
+		      : EVP_DigestFinal_ex(s->sha, digest, NULL)) != 1) {
+		rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
+	} else if (has_node) {
+		send_blob(x, s, node.data, node.len);
+	} else {
 		send_blob(x, s, digest, sizeof(digest));
 		rpc_end(x, GRPC_OK, "");
-	} else if (node.failed) {
-		rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
-	} else {
-		SHA256Update(&s->sha, node.data, node.len);
-		send_blob(x, s, node.data, node.len);
 	}
 	mp_buf_release(&node);
 }
@@ -268,8 +271,11 @@ begin_file(struct exchange *x)
 		return;
 	}
 	s->left = bolt_size(s->file) + SHA256_DIGEST_LENGTH;
-	SHA256Init(&s->sha);
-	etcd_snapshot_resume(x);
+	s->sha = EVP_MD_CTX_new();
+	if (s->sha == NULL || EVP_DigestInit(s->sha, EVP_sha256()) != 1)
+		rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
+	else
+		etcd_snapshot_resume(x);
 }
 
 /* ---- read keys and leases ------------------------------------------------ */
@@ -440,6 +446,7 @@ etcd_snapshot_close(struct exchange *x)
 		return;
 	exchange_count(x, USAGE_OUTPUT, -(int64_t)s->output_counted);
 	bolt_free(s->file);
+	EVP_MD_CTX_free(s->sha);
 	free(s->key);
 	free(s->lease);
 	free(s);
