@@ -488,7 +488,7 @@ struct fsm_key_ops {
 	/* Call `visit` with the name of each key and each lock that belongs to
 	 * a client's lease, until `visit` returns false.  Return the number of
 	 * calls, -ENOENT if the lease has ended, or -EAGAIN if no applied entry
-	 * has issued this lease ID yet. */
+	 * has issued this lease ID yet.  `visit` can be NULL. */
 	int (*visit_client_lease)(const struct fsm *, uint64_t lease,
 	    bool (*visit)(void *ctx, struct mp_span name), void *ctx);
 	/* Return how many more leases lease.grant can create.  Set *reserve to

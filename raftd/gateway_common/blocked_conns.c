@@ -15,21 +15,15 @@ conn_check_blocks(struct conn *c, enum block_event event)
 	c->holds_output = event == BLOCK_NAMED && conn_is_blocked(c);
 }
 
-static void
-step_cb(void *arg)
+void
+blocked_conns_step(void *process)
 {
-	struct process *d = arg;
+	struct process *d = process;
 	struct conn *c;
 
 	TAILQ_FOREACH (c, &d->conns, link)
 		if (c->holds_output || conn_is_blocked(c))
 			conn_check_blocks(c, BLOCK_STEP);
-}
-
-void
-blocked_conns_init(struct process *d)
-{
-	timer_init(&d->block_step, d, step_cb, d);
 }
 
 void

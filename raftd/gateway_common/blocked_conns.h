@@ -10,7 +10,7 @@
 
 #include "raftd/gateway_common/connection.h"
 
-void blocked_conns_init(struct process *);
+timer_cb blocked_conns_step; /* of the timer `block_step` */
 void blocked_conns_set(struct process *, const struct blocks *);
 void conn_check_blocks(struct conn *, enum block_event);
 

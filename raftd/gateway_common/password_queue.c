@@ -3,7 +3,7 @@
  */
 #include "raftd/gateway_common/password_queue.h"
 
-#include <stdlib.h>
+#include <bsd/stdlib.h>
 
 #include "raftd/gateway_common/connection.h"
 
@@ -16,12 +16,6 @@ struct password_job {
 };
 
 static void finished_cb(void *);
-
-static const struct conn *
-client_of(const struct password_job *j)
-{
-	return j->waiter.conn_of(j->waiter.ctx);
-}
 
 static void
 compute_hash(void *arg)
@@ -40,17 +34,12 @@ start_job(struct password_job *j)
 }
 
 static void
-free_job(struct password_job *j)
-{
-	explicit_bzero(j, sizeof(*j));
-	free(j);
-}
-
-static void
 end_job(struct password_job *j, bool is_done)
 {
-	j->waiter.done_cb(is_done ? &j->work : NULL, j->waiter.ctx);
-	free_job(j);
+	const struct password_waiter *w = &j->waiter;
+
+	w->done_cb(is_done && w->conn_of(w->ctx) ? &j->work : NULL, w->ctx);
+	freezero(j, sizeof(*j));
 }
 
 static void
@@ -60,10 +49,10 @@ finished_cb(void *arg)
 	struct password_queue *q = j->queue;
 
 	/* The job stays `running`, so none from done_cb() skips its turn. */
-	end_job(j, j->work.hash[0] != '\0' && client_of(j) != NULL);
+	end_job(j, j->work.hash[0] != '\0');
 	q->running = NULL;
 	while (q->running == NULL && (j = fair_take(&q->waiting)) != NULL)
-		if (client_of(j) == NULL || !start_job(j))
+		if (j->waiter.conn_of(j->waiter.ctx) == NULL || !start_job(j))
 			end_job(j, false);
 }
 
@@ -94,7 +83,7 @@ password_queue_add(struct password_queue *q, struct process *d,
 	if (process_random(d, in.random, sizeof(in.random)) &&
 	    password_prepare(&j->work, &in) && start_or_enqueue(j, c->sender))
 		return true;
-	free_job(j);
+	freezero(j, sizeof(*j));
 	return false;
 }
 

@@ -63,7 +63,7 @@ process_open(struct process *d)
 	RB_INIT(&d->upstreams);
 	timer_init(&d->tick, d, tick_cb, d);
 	timer_init(&d->flush, d, flush_cb, d);
-	blocked_conns_init(d);
+	timer_init(&d->block_step, d, blocked_conns_step, d);
 	return timer_repeat(&d->tick, TICK_NS) &&
 	       (d->service->start == NULL || d->service->start(d));
 }

@@ -38,12 +38,6 @@ caller_close(struct caller *c)
 	c->upstream->process->env->caller_close(c);
 }
 
-size_t
-caller_pending(const struct caller *c)
-{
-	return c->upstream->process->env->pending(c);
-}
-
 int
 caller_send(struct caller *c, const struct upstream_call *call)
 {
@@ -51,25 +45,11 @@ caller_send(struct caller *c, const struct upstream_call *call)
 }
 
 int
-caller_call(struct caller *c, const char *method, struct mp_span params,
-    unsigned flags, uint32_t timeout_ms, client_cb *cb, void *ctx)
-{
-	const struct upstream_call call = {.method = method,
-	    .params = params,
-	    .flags = flags,
-	    .timeout_ms = timeout_ms,
-	    .cb = cb,
-	    .ctx = ctx};
-
-	return caller_send(c, &call);
-}
-
-int
 upstream_call(struct upstream *u, const char *method, struct mp_span params,
     unsigned flags, uint32_t timeout_ms, client_cb *cb, void *ctx)
 {
-	return caller_call(
-	    &u->lane[0], method, params, flags, timeout_ms, cb, ctx);
+	return caller_send(&u->lane[0], &(struct upstream_call){method, params,
+					    flags, timeout_ms, cb, .ctx = ctx});
 }
 
 void
@@ -103,13 +83,12 @@ struct caller *
 upstream_lane(struct upstream *u, unsigned lane)
 {
 	struct caller *c = &u->lane[lane];
-	client_notify_cb *notify;
+	client_notify_cb *notify = u->process->service->on_notice;
 
 	if (c->upstream != NULL)
 		return c;
-	notify = strcmp(u->who, WIRE_SERVER) == 0
-		     ? u->process->service->on_notice
-		     : NULL;
+	if (strcmp(u->who, WIRE_SERVER) != 0)
+		notify = NULL;
 	return caller_open(c, u, notify, u->process) ? c : NULL;
 }
 
@@ -127,7 +106,7 @@ upstream_pending(const struct upstream *u)
 
 	for (int i = 0; i < UPSTREAM_LANES; i++)
 		if (u->lane[i].upstream != NULL)
-			count += caller_pending(&u->lane[i]);
+			count += u->process->env->pending(&u->lane[i]);
 	return count;
 }
 

@@ -88,13 +88,9 @@ bool caller_open(
     struct caller *, struct upstream *, client_notify_cb *, void *ctx);
 /* The callbacks of pending calls are not called. */
 void caller_close(struct caller *);
-size_t caller_pending(const struct caller *);
 /* Begin a call, like client_call(). */
-int caller_call(struct caller *, const char *method, struct mp_span params,
-    unsigned flags, uint32_t timeout_ms, client_cb *, void *ctx);
-/* Do the same, with all options of a call. */
 int caller_send(struct caller *, const struct upstream_call *);
-/* Do the same as caller_call(), on the first connection of an upstream. */
+/* Begin a call without options on the first connection of an upstream. */
 int upstream_call(struct upstream *, const char *method, struct mp_span params,
     unsigned flags, uint32_t timeout_ms, client_cb *, void *ctx);
 /* Give up a call, like client_abandon().  See upstream_call.handle. */

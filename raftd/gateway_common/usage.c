@@ -22,10 +22,9 @@ usage_add(
 void
 usage_end(struct conn *c, struct usage *request)
 {
-	for (int i = 0; i < USAGE_KINDS; i++) {
-		usage_add(
-		    c, NULL, (enum usage_kind)i, -(int64_t)request->bytes[i]);
-		request->bytes[i] = 0;
+	for (enum usage_kind k = 0; k < USAGE_KINDS; k++) {
+		usage_add(c, NULL, k, -(int64_t)request->bytes[k]);
+		request->bytes[k] = 0;
 	}
 }
 

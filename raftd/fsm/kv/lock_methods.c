@@ -298,6 +298,8 @@ lockmethods_visit_lease(const struct fsm *f, uint64_t lease,
 
 	if (l == NULL)
 		return lease > f->leases.last_id ? -EAGAIN : -ENOENT;
+	if (visit == NULL)
+		return 0;
 	if (l->name != NULL) {
 		count++;
 		if (!visit(ctx, l->name->key))

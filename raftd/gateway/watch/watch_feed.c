@@ -85,9 +85,10 @@ cancel_remote(struct feed *f, uint64_t remote, bool keeps)
 	if (keeps)
 		mp_put_bool(&b, true);
 	if (!b.failed)
-		(void)caller_call(&f->caller, "watch.cancel",
-		    mp_span(b.data, b.len), CLIENT_ONCE, GATEWAY_REQUEST_MS,
-		    process_ignore_reply, NULL);
+		(void)caller_send(&f->caller,
+		    &(struct upstream_call){"watch.cancel",
+			mp_span(b.data, b.len), CLIENT_ONCE, GATEWAY_REQUEST_MS,
+			.cb = process_ignore_reply});
 	mp_buf_release(&b);
 }
 

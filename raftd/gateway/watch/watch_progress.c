@@ -177,9 +177,10 @@ query_progress(struct stream *s, const struct route *r)
 	if (s->names_watches)
 		put_watches(&b, s, r);
 	if (c == NULL || b.failed ||
-	    caller_call(&f->caller, "watch.progress", mp_span(b.data, b.len),
-		CLIENT_ONCE | CLIENT_READ, GATEWAY_REQUEST_MS, on_progress,
-		c) != 0) {
+	    caller_send(&f->caller,
+		&(struct upstream_call){"watch.progress",
+		    mp_span(b.data, b.len), CLIENT_ONCE | CLIENT_READ,
+		    GATEWAY_REQUEST_MS, on_progress, .ctx = c}) != 0) {
 		s->is_synced = false;
 		free(c);
 	} else {

@@ -20,12 +20,14 @@
 struct counted_item {
 	TAILQ_ENTRY(counted_item) link;
 	struct user_count *user;
-	uint64_t lease, added_ns;
+	uint64_t lease;
+	uint64_t old_ns; /* see UNKNOWN_MS, and the day of an ID */
 };
 
-/* Count another item of a user.  Return NULL if out of memory. */
+/* Count an item that is old after `ms`.  Return NULL if out of memory. */
 static struct counted_item *
-add_item(const struct host *h, struct counted_items *items, uint64_t user)
+add_item(const struct host *h, struct counted_items *items, uint64_t user,
+    uint64_t ms)
 {
 	struct counted_item *it = calloc(1, sizeof(*it));
 
@@ -34,7 +36,7 @@ add_item(const struct host *h, struct counted_items *items, uint64_t user)
 		free(it);
 		return NULL;
 	}
-	it->added_ns = h->now.mono_ns;
+	it->old_ns = h->now.mono_ns + ms * MS_NS;
 	TAILQ_INSERT_TAIL(&items->list, it, link);
 	return it;
 }
@@ -48,18 +50,14 @@ remove_item(struct counted_items *items, struct counted_item *it)
 }
 
 static void
-remove_all(struct counted_items *items)
+remove_old(struct counted_items *items, uint64_t now_ns)
 {
-	struct counted_item *it, *next;
+	struct counted_item *it = TAILQ_FIRST(&items->list), *next;
 
-	TAILQ_FOREACH_SAFE (it, &items->list, link, next)
+	for (; it != NULL && now_ns > it->old_ns; it = next) {
+		next = TAILQ_NEXT(it, link);
 		remove_item(items, it);
-}
-
-static bool
-is_older(const struct host *h, const struct counted_item *it, uint64_t ms)
-{
-	return h->now.mono_ns > it->added_ns + ms * MS_NS;
+	}
 }
 
 void
@@ -73,18 +71,12 @@ shares_init(struct table_shares *s)
 void
 shares_release(struct table_shares *s)
 {
-	remove_all(&s->open_grants);
-	remove_all(&s->leases);
-	remove_all(&s->ids);
+	remove_old(&s->open_grants, UINT64_MAX);
+	remove_old(&s->leases, UINT64_MAX);
+	remove_old(&s->ids, UINT64_MAX);
 }
 
 /* ---- leases -------------------------------------------------------------- */
-
-static bool
-stop_cb(void *, struct mp_span)
-{
-	return false;
-}
 
 static void
 forget_ended(const struct host *h, struct counted_items *leases)
@@ -93,11 +85,11 @@ forget_ended(const struct host *h, struct counted_items *leases)
 
 	for (int i = 0; i < CHECKS && it != NULL; i++, it = next) {
 		const int found = h->ops->keys->visit_client_lease(
-		    h->fsm, it->lease, stop_cb, NULL);
+		    h->fsm, it->lease, NULL, NULL);
 
 		next = TAILQ_NEXT(it, link);
 		if (found == -ENOENT ||
-		    (found == -EAGAIN && is_older(h, it, UNKNOWN_MS))) {
+		    (found == -EAGAIN && h->now.mono_ns > it->old_ns)) {
 			remove_item(leases, it);
 		} else {
 			TAILQ_REMOVE(&leases->list, it, link);
@@ -134,12 +126,12 @@ shares_take_grant(struct host *h, struct request *r, struct wire_error *err)
 	own = users_count(&s->open_grants.users, user) +
 	      users_count(&s->leases.users, user);
 	if (!is_in_reserve(h, &left))
-		remove_all(&s->leases);
+		remove_old(&s->leases, UINT64_MAX);
 	else if (!share_fits(SHARE_HALF, own, 0, left))
 		return kvargs_fail(err, WIRE_BUSY,
 		    "too many leases: the remaining ones are reserved for "
 		    "other users");
-	r->grant = add_item(h, &s->open_grants, user);
+	r->grant = add_item(h, &s->open_grants, user, 0);
 	return r->grant != NULL ? WIRE_OK : kvargs_no_memory(err);
 }
 
@@ -156,7 +148,7 @@ shares_end_grant(struct host *h, struct counted_item *it, struct mp_span result)
 	if (result.len > 0 && is_in_reserve(h, &left) &&
 	    mp_read_mapping(&c, &m) == 0 &&
 	    mp_get_u64(&m, "lease", &lease) == 0 &&
-	    (it = add_item(h, &s->leases, user)) != NULL)
+	    (it = add_item(h, &s->leases, user, UNKNOWN_MS)) != NULL)
 		it->lease = lease;
 }
 
@@ -179,19 +171,15 @@ shares_take_id(struct host *h, const struct request *r, struct mp_span id,
 		    "the remaining ones are reserved for other users");
 	if (ids->users.count == IDS_MAX)
 		remove_item(ids, TAILQ_FIRST(&ids->list));
-	return add_item(h, ids, user) != NULL ? WIRE_OK : kvargs_no_memory(err);
+	return add_item(h, ids, user, SESSION_LASTING_MS) != NULL
+		   ? WIRE_OK
+		   : kvargs_no_memory(err);
 }
 
 void
 shares_expire_ids(struct host *h)
 {
-	struct counted_items *ids = &h->requests.shares.ids;
-	struct counted_item *it = TAILQ_FIRST(&ids->list), *next;
-
-	for (; it != NULL && is_older(h, it, SESSION_LASTING_MS); it = next) {
-		next = TAILQ_NEXT(it, link);
-		remove_item(ids, it);
-	}
+	remove_old(&h->requests.shares.ids, h->now.mono_ns);
 }
 
 uint32_t

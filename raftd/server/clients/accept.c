@@ -12,9 +12,9 @@
  */
 #include "raftd/server/clients/accept.h"
 
+#include <bsd/sys/queue.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/queue.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -112,11 +112,9 @@ accept_close_leaving(struct service *s)
 {
 	struct conn *c, *next;
 
-	for (c = TAILQ_FIRST(&s->leaving); c != NULL; c = next) {
-		next = TAILQ_NEXT(c, leaving);
+	TAILQ_FOREACH_SAFE (c, &s->leaving, leaving, next)
 		if (c->state == CONN_OPEN && is_idle(c))
 			conn_kill(c);
-	}
 	return s->leaving_count > 0 ? s->turn_ns + SERVICE_IDLE_NS : UINT64_MAX;
 }
 

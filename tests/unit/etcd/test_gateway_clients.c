@@ -178,10 +178,10 @@ start_request(void)
 static void
 add_waiting_calls(struct caller *c, size_t count)
 {
-	while (caller_pending(c) < count)
+	while (upstream_pending(c->upstream) < count)
 		ck_assert_int_eq(
-		    caller_call(c, "status", mp_span(NULL, 0), CLIENT_READ,
-			GATEWAY_REQUEST_MS, ignore_reply, NULL),
+		    upstream_call(c->upstream, "status", mp_span(NULL, 0),
+			CLIENT_READ, GATEWAY_REQUEST_MS, ignore_reply, NULL),
 		    0);
 }
 
