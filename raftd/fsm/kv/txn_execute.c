@@ -46,17 +46,16 @@ static int
 delete_range(struct fsm *f, struct range *g, uint64_t rev, struct deletion *d,
     uint64_t *keys_left)
 {
-	const struct record *r;
-	struct tree_path path;
+	struct tree_path path = {.found = false};
 	struct range_walk w;
 
 	if (d->last != NULL)
 		g->low = record_key_span(d->last);
 	w = range_walk(f, g, false, RANGE_NOW);
-	for (; (r = range_next(&w)) != NULL; --*keys_left) {
+	for (; range_next(&w) != NULL; --*keys_left) {
 		if (*keys_left == 0)
 			return 1;
-		tree_find(&f->tree, record_key(r), record_key_len(r), &path);
+		tree_find_passed(&w.pos, &path);
 		if (kvstore_delete(f, rev, &path, 0) < 0)
 			return -ENOMEM;
 		d->last = tree_record(&f->tree, &path);

@@ -35,6 +35,7 @@ struct stem {
 struct deletions_table {
 	uint64_t cell[CELLS];
 	size_t count;
+	size_t hint; /* where the last stem was added; it may have moved */
 	struct stem *stem[DELETIONS_STEMS_MAX];
 };
 
@@ -236,6 +237,13 @@ merge_stems(
 		merge_stems(t, s, sizes[i], share);
 }
 
+static bool
+is_stem_at(const struct deletions_table *t, size_t at, struct mp_span bytes)
+{
+	return at < t->count && t->stem[at]->len == bytes.len &&
+	       has_prefix(stem_span(t->stem[at]), bytes);
+}
+
 /* Return false if out of memory. */
 static bool
 add_stem(
@@ -250,11 +258,14 @@ add_stem(
 		merge_stems(
 		    t, t->stem, DELETIONS_STEMS_MAX, DELETIONS_STEMS_MAX / 2);
 	}
-	at = find_stem(t, bytes);
-	if ((at == t->count ||
-		mp_span_compare(stem_span(t->stem[at]), bytes) != 0) &&
-	    insert_stem(t, at, bytes) == NULL)
-		return false;
+	/* Most keys of a range have the same stem as the key before. */
+	if (!is_stem_at(t, t->hint, bytes)) {
+		t->hint = find_stem(t, bytes);
+		if (!is_stem_at(t, t->hint, bytes) &&
+		    insert_stem(t, t->hint, bytes) == NULL)
+			return false;
+	}
+	at = t->hint;
 	if (bytes.len < len)
 		t->stem[at]->wide_rev = rev;
 	else

@@ -161,9 +161,12 @@ tree_compare(const uint8_t *a, size_t a_len, const uint8_t *b, size_t b_len)
 size_t
 tree_common_len(struct mp_span a, struct mp_span b)
 {
+	const size_t len = a.len < b.len ? a.len : b.len;
 	size_t i = 0;
 
-	while (i < a.len && i < b.len && a.p[i] == b.p[i])
+	while (i + 8 <= len && memcmp(a.p + i, b.p + i, 8) == 0)
+		i += 8;
+	while (i < len && a.p[i] == b.p[i])
 		i++;
 	return i;
 }
@@ -934,6 +937,18 @@ struct tree_pos
 tree_pos_of(const struct tree *t, const struct tree_path *p)
 {
 	return (struct tree_pos){t, p->node[t->depth - 1], p->at[t->depth - 1]};
+}
+
+void
+tree_find_passed(const struct tree_pos *pos, struct tree_path *p)
+{
+	const unsigned d = pos->tree->depth - 1;
+	const struct record *r = record_at(pos->leaf, pos->at - 1);
+
+	if (p->found && p->node[d] == pos->leaf)
+		p->at[d] = (uint16_t)(pos->at - 1);
+	else
+		tree_find(pos->tree, record_key(r), record_key_len(r), p);
 }
 
 struct tree_pos

@@ -95,6 +95,12 @@ void tree_remove(struct tree *, struct tree_path *);
 struct tree_pos tree_seek(const struct tree *, const uint8_t *key, size_t len);
 /* Return the position before the record at a path. */
 struct tree_pos tree_pos_of(const struct tree *, const struct tree_path *);
+/*
+ * Set the path to the record before a position that tree_next() has moved.  The
+ * path must be valid, or have `found` false.  Within its leaf, this is no
+ * search.
+ */
+void tree_find_passed(const struct tree_pos *, struct tree_path *);
 /* Return the position after the last record. */
 struct tree_pos tree_end(const struct tree *);
 /* Move past one record and return it, or return NULL at the end. */
