@@ -14,7 +14,7 @@
 /* The cache of events is emptied if it was not used for this long. */
 #define CACHE_IDLE_NS 1000000000u
 /* Most parts of the budget for catching up.  Each must be worth a write. */
-#define SHARES_MAX 512
+#define SHARES_MAX 256
 #define HOLD_WEIGHT (2 * (uint64_t)FSM_HISTORY_WEIGHT)
 /* interval at which slow clients and due heartbeats are checked */
 #define CHECK_NS (20u * 1000 * 1000)
@@ -555,10 +555,13 @@ serve_behind(struct host *h)
 	struct watchers *ws = h->requests.watchers;
 	uint32_t left = ws->behind_count;
 	const uint32_t shares = left < SHARES_MAX ? left : SHARES_MAX;
+	/* This work can fill each turn for minutes.  With longer turns, the
+	 * peers would see slow links, and the leader would hand over. */
+	const uint64_t budget = watch_budget(h) / 2;
 	struct watcher *w, *next = TAILQ_FIRST(&ws->behind);
 	bool more;
 
-	for (ws->work = 0; left > 0 && ws->work < watch_budget(h); left--) {
+	for (ws->work = 0; left > 0 && ws->work < budget; left--) {
 		w = next;
 		next = TAILQ_NEXT(w, wait);
 		if (!check_behind(h, w))
@@ -568,7 +571,7 @@ serve_behind(struct host *h)
 		 * turn, even if they share a connection. */
 		TAILQ_REMOVE(&ws->behind, w, wait);
 		TAILQ_INSERT_TAIL(&ws->behind, w, wait);
-		watch_catch_up(h, w, ws->work + watch_budget(h) / shares + 1);
+		watch_catch_up(h, w, ws->work + budget / shares + 1);
 	}
 	more = ws->work > 0 && ws->behind_count > 0;
 	ws->work = 0;
