@@ -183,6 +183,9 @@ transfer_turn(struct host *h)
 	struct request *r, *tmp;
 	uint64_t to, every = PREFER_INTERVAL * h->opt.election_ns;
 
+	/* The client of a proposed change would not learn its outcome. */
+	if (h->group.change.request != NULL && h->group.change.index != 0)
+		return;
 	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp) {
 		if (h->group.transfer.request != NULL ||
 		    h->st.role != RAFT_LEADER || !h->st.ready)

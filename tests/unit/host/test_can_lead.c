@@ -279,6 +279,24 @@ START_TEST(test_user_can_name_any_reachable_voter)
 }
 END_TEST
 
+START_TEST(test_transfer_waits_for_a_change_of_members)
+{
+	struct mp_buf b = {0};
+
+	frame_put_request(&b, 6, "member.change");
+	mp_put_array(&b, 1);
+	mp_put_map(&b, 2);
+	mp_put_kv_str(&b, "op", "demote");
+	mp_put_kv_u64(&b, "id", 3);
+	send_request(&b);
+	request_transfer(2);
+	ck_assert_uint_eq(run_for(ELECTION_NS), 2);
+	ck_assert(!h->st.config.joint);
+	ck_assert_uint_eq(h->st.config.member[2].voter, 0);
+	ck_assert_ptr_null(h->group.change.request);
+}
+END_TEST
+
 static enum wire_status
 refusal_of_transfer(uint64_t to)
 {
@@ -344,6 +362,7 @@ main(void)
 	    3 * 2 * DEPARTURES);
 	tcase_add_test(t, test_full_leader_stays_if_all_disks_are_full);
 	tcase_add_loop_test(t, test_user_can_name_any_reachable_voter, 0, DOWN);
+	tcase_add_test(t, test_transfer_waits_for_a_change_of_members);
 	tcase_add_test(t, test_new_leader_gives_the_target_time_to_respond);
 	tcase_add_test(t, test_new_leader_does_not_wait_without_a_connection);
 	tcase_add_loop_test(
