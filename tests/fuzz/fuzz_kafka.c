@@ -42,6 +42,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static struct kafka kafka;
 static bool is_stranger;
+static unsigned skips_left; /* for this input, see start_timer() */
 static struct process_job job;
 static struct timer job_timer;
 static bool (*start_real_timer)(struct timer *, uint64_t ns);
@@ -288,16 +289,17 @@ read_zeros(const struct process *d, void *out, size_t len)
 }
 
 /*
- * Skip the delay of a failed login, during which requests would pile up.  The
- * pause between two polls has the same length, and must stay.
+ * Skip the delay of a failed login, during which requests would pile up.  Some
+ * timers that restart themselves have the same length, so limit the skips.
  */
 static bool
 start_timer(struct timer *t, uint64_t ns)
 {
-	const bool skips = kafka.process.has_logins && t->period_ns == 0 &&
-			   t != kafka.cluster.timer &&
+	const bool skips = kafka.process.has_logins && skips_left > 0 &&
+			   t->period_ns == 0 &&
 			   ns == SASL_FAILURE_DELAY_MS * TIMER_MS;
 
+	skips_left -= skips;
 	return start_real_timer(t, skips ? 0 : ns);
 }
 
@@ -416,6 +418,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		start_gateway();
 	if (size > 60000)
 		return 0;
+	skips_left = REQUESTS_MAX;
 	kafka.defaults.rev = 0;
 	kafka.group_changes = size % 2; /* heartbeats read the settings */
 	is_stranger = memmem(data, size, "stranger", 8) != NULL;
