@@ -15,13 +15,13 @@
 #define REPLY_EVENTS_MAX (MP_OBJECTS_MAX / 36)
 /* Bytes of a reply that may end within a revision.  Many can be open. */
 #define PART_BYTES (64u << 10)
-/* A poll of a prefix that is this many changes behind tries watch_skip(). */
+/* A poll of a prefix tries watch_skip() if it lags by this many changes. */
 #define SKIP_CHANGES_MIN 2048
 /* Versions that watch_skip() may read, and other changes between two tries. */
 #define SKIP_SCANS 256
 /*
- * is_quiet() and a poll whose time is over cannot wait for the next turn, so
- * they get this many scans even if this turn has none left.
+ * is_quiet() and an expired poll cannot wait for the next turn, so they get
+ * this many scans even if the budget of this turn is used up.
  */
 #define SCANS_MIN 1024
 #define QUIET_SCANS_MAX 65536

@@ -183,7 +183,7 @@ transfer_turn(struct host *h)
 	struct request *r, *tmp;
 	uint64_t to, every = PREFER_INTERVAL * h->opt.election_ns;
 
-	/* The client of a proposed change would not learn its outcome. */
+	/* During a change of members, a transfer would hide its outcome. */
 	if (h->group.change.request != NULL && h->group.change.index != 0)
 		return;
 	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp) {

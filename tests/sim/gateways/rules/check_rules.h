@@ -8,12 +8,12 @@
  *	change_rules.c	root, which stores rules and causes faults around that
  *	workers.c	workers that wait for jobs, and their producer
  *
- * A node must not enforce older rules than those
+ * A node must enforce at least the version
  *
- *	- that its status has reported, which `raftctl access set` counts;
- *	- that the cluster had when the node began with an empty disk.
+ *	- that its status has reported, because `raftctl access set` trusts it;
+ *	- that the cluster had when the node started with an empty disk.
  *
- * A node that has enforced stored rules must never be without them.
+ * After a node has enforced stored rules, it must never allow everything again.
  */
 #ifndef TESTS_SIM_GATEWAYS_RULES_CHECK_RULES_H
 #define TESTS_SIM_GATEWAYS_RULES_CHECK_RULES_H
@@ -26,7 +26,7 @@ struct promise {
 };
 
 struct stored_history {
-	struct access_file *text; /* all that root has sent, by number */
+	struct access_file *text; /* each text that root has sent, by number */
 	size_t text_count, text_cap;
 	bool has_enforced[SIM_SERVERS_MAX];
 	uint32_t life[SIM_SERVERS_MAX]; /* of the last start that was seen */
@@ -40,9 +40,9 @@ struct stored_history {
 void check_rules_start(struct rights *);
 void check_rules_free(struct stored_history *);
 
-/* Return the oldest entry whose rules the node may use at this time. */
+/* Return the index of the oldest rules that the node may use at this time. */
 uint64_t check_rules_oldest(const struct rights *, unsigned node, uint64_t ns);
-/* Return the rules after an entry, or NULL if none are stored. */
+/* Return the rules after an entry, or NULL if no rules are stored. */
 const struct access_file *check_rules_at(const struct rights *, uint64_t index);
 
 /* The status of a node has reported this version. */
