@@ -706,6 +706,9 @@ serve_init(void *ctx, struct fuse_conn_info *conn)
 	/* Make the kernel send a separate truncate request instead of passing
 	 * O_TRUNC in the open request. */
 	conn->want &= ~(unsigned)FUSE_CAP_ATOMIC_O_TRUNC;
+	/* Keep direct writes synchronous.  Otherwise the kernel reports EIO for
+	 * a write of which only a part fits on the disk. */
+	conn->want &= ~(unsigned)FUSE_CAP_ASYNC_DIO;
 }
 
 static const struct fuse_lowlevel_ops ops = {

@@ -94,6 +94,19 @@ ok "faults heal frees a full disk" faults heal
 ok "a healed disk has its space back: $(free_kb) of $had kB are free" \
     test "$(free_kb)" -gt $((had - 4000))
 
+# ---- a disk that fills up ----------------------------------------------------
+
+# A server must exit after an I/O error, but survives a lack of space.  The disk
+# should have room for only a part of the last write, so try two sizes.
+for size in 124K 508K; do
+	LC_ALL=C dd if=/dev/zero of="$d/large" bs=$size count=1000 oflag=direct \
+	    2>"$T/dd"
+	like "direct writes of $size end with a lack of space" \
+	    "$(cat "$T/dd")" '*No space left on device*'
+	rm "$d/large"
+	sync "$d"
+done
+
 # ---- sockets -----------------------------------------------------------------
 
 "$python" -c 'import os, socket, sys
