@@ -75,8 +75,9 @@ struct conn {
 	bool errors_as_map, errors_as_string;
 	/* the client asked in its hello request for the timing of requests */
 	bool explains;
-	bool wants_waiting;	     /* it asked there for WIRE_WAITING */
-	uint64_t impatient_until_ns; /* see backpressure.h */
+	bool wants_waiting;	       /* it asked there for WIRE_WAITING */
+	uint64_t impatient_until_ns;   /* after a cancellation */
+	uint64_t short_queue_until_ns; /* see refuse_excess.h */
 	STAILQ_HEAD(, answer_times) times;
 	unsigned times_count;
 	struct trace_context trace; /* for the next message */
@@ -159,6 +160,7 @@ struct service {
 	uint32_t leaving_count;
 	uint64_t turn_ns;	    /* start of this turn */
 	uint64_t notice_ns;	    /* earliest time for WIRE_WAITING */
+	unsigned further_reads;	    /* in this turn, see refuse_excess.h */
 	struct frame_reader shared; /* owns the shared read buffer */
 	struct mp_buf head;	    /* start of the answer being queued */
 	size_t output_bytes;	    /* queued output of all connections */

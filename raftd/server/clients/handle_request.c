@@ -23,13 +23,14 @@
 #include "raftd/core/raft.h"
 #include "raftd/fsm/args.h"
 #include "raftd/server/clients/accept.h"
-#include "raftd/server/clients/backpressure.h"
 #include "raftd/server/clients/blocked_clients.h"
 #include "raftd/server/clients/connection.h"
 #include "raftd/server/clients/count_load.h"
 #include "raftd/server/clients/decide.h"
 #include "raftd/server/clients/explain_rights.h"
 #include "raftd/server/clients/list_clients.h"
+#include "raftd/server/clients/overload/backpressure.h"
+#include "raftd/server/clients/overload/refuse_excess.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/net.h"
 
@@ -824,29 +825,6 @@ serve(const struct conn_method *m, enum stage stage, struct conn *c,
 
 /* ---- requests of the group --------------------------------------------- */
 
-/* Refuse a request that has no room and cannot wait, see backpressure.h. */
-static bool
-refuse_overload(struct conn *c, const struct frame *f)
-{
-	static const struct wire_error overloaded = {.status = WIRE_BUSY,
-	    .reason = WIRE_REASON_OVERLOADED,
-	    .message = "too many requests: the server is overloaded"};
-	struct service *s = c->service;
-
-	if (f->type == FRAME_NOTIFY && mp_span_eq(f->method, "cancel")) {
-		backpressure_note_cancel(c);
-		return false;
-	}
-	if ((c->requests < s->opt.requests_max && host_pause(s->host) == 0 &&
-		!host_client_must_yield(s->host, c->id, f->call.len)) ||
-	    !backpressure_refuses(c))
-		return false;
-	s->stat.flooded++;
-	if (f->type == FRAME_REQUEST)
-		conn_send_failure(c, f->msgid, &overloaded);
-	return true;
-}
-
 static void
 pass_request(struct conn *c, const struct frame *f, unsigned flags)
 {
@@ -911,7 +889,7 @@ handle_frame(struct conn *c, struct frame *f, const struct conn_method *m)
 			    "the access rules have changed");
 		return;
 	}
-	if (refuse_overload(c, f))
+	if (excess_refuse(c, f))
 		return;
 	if (serve(m, STAGE_HAS_ROOM, c, f))
 		return;

@@ -22,11 +22,12 @@
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/clients/accept.h"
 #include "raftd/server/clients/add_up_users.h"
-#include "raftd/server/clients/backpressure.h"
 #include "raftd/server/clients/blocked_clients.h"
 #include "raftd/server/clients/connection.h"
 #include "raftd/server/clients/count_load.h"
 #include "raftd/server/clients/handle_request.h"
+#include "raftd/server/clients/overload/backpressure.h"
+#include "raftd/server/clients/overload/refuse_excess.h"
 #include "raftd/server/clients/socket_io.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/output_queue.h"
@@ -131,8 +132,10 @@ service_send(struct service *s, uint64_t client, const struct host_reply *reply)
 		conn_handle_lookup_answer(c, reply);
 		return;
 	}
-	if (reply->type == REPLY_ERROR)
+	if (reply->type == REPLY_ERROR) {
 		conn_log_denial(c, reply->method, reply->error);
+		excess_note_error(c, reply);
+	}
 	if (reply->type == REPLY_EVENT)
 		c->watches = true;
 	else if (c->requests > 0)
@@ -531,6 +534,7 @@ service_tick(struct service *s, struct host_time t)
 	unsigned i;
 
 	s->turn_ns = t.mono_ns;
+	s->further_reads = 0;
 	/* This runs in every turn, and usually no connection is leaving. */
 	next = s->leaving_count > 0 ? accept_close_leaving(s) : UINT64_MAX;
 	notice_ns = backpressure_notify(s);

@@ -16,11 +16,12 @@
 #include "raftctl/lib/base/user_counts.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/wire.h"
-#include "raftd/server/clients/backpressure.h"
 #include "raftd/server/clients/blocked_clients.h"
 #include "raftd/server/clients/connection.h"
 #include "raftd/server/clients/handle_request.h"
 #include "raftd/server/clients/log_requests.h"
+#include "raftd/server/clients/overload/backpressure.h"
+#include "raftd/server/clients/overload/refuse_excess.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/output_queue.h"
 #include "raftd/server/os/traffic.h"
@@ -160,28 +161,23 @@ discard_input(struct conn *c)
 		conn_kill(c);
 }
 
-void
-conn_read_cb(evutil_socket_t fd, short what, void *arg)
+/* Read once, and handle the messages.  Return true if there were bytes. */
+static bool
+read_input(struct conn *c)
 {
-	struct conn *c = arg;
 	uint8_t *p;
 	size_t room;
 	ssize_t n;
 
-	(void)what;
-	if (c->state == CONN_LINGER) {
-		discard_input(c);
-		return;
-	}
 	if (c->state != CONN_OPEN || backpressure_pause(c))
-		return;
+		return false;
 	borrow_buffer(c);
 	p = frame_room(&c->reader, &room);
 	if (p == NULL) {
 		conn_kill(c);
-		return;
+		return false;
 	}
-	n = c->tls != NULL ? tls_read(c->tls, p, room) : read(fd, p, room);
+	n = c->tls != NULL ? tls_read(c->tls, p, room) : read(c->fd, p, room);
 	if (n > 0) {
 		c->input_ns = boot_ns();
 		traffic_add(0, (size_t)n);
@@ -194,6 +190,24 @@ conn_read_cb(evutil_socket_t fd, short what, void *arg)
 		handle_read_end(c, -errno);
 	return_buffer(c);
 	conn_limit_input(c);
+	return n > 0;
+}
+
+void
+conn_read_cb(evutil_socket_t, short, void *arg)
+{
+	struct conn *c = arg;
+	const struct service *s = c->service;
+	const uint64_t before = s->stat.requests;
+	unsigned reads = 0;
+
+	if (c->state == CONN_LINGER) {
+		discard_input(c);
+		return;
+	}
+	while (read_input(c) && c->pause == 0 &&
+	       excess_may_read_on(c, ++reads, s->stat.requests - before))
+		;
 }
 
 /* ---- writing ----------------------------------------------------------- */

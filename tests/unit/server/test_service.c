@@ -23,7 +23,9 @@
 #include "raftd/host/dispatch/method.h"
 #include "raftd/server/clients/accept.h"
 #include "raftd/server/clients/connection.h"
+#include "raftd/server/clients/overload/refuse_excess.h"
 #include "raftd/server/clients/service.h"
+#include "raftd/server/clients/socket_io.h"
 #include "raftd/server/os/clocks.h"
 #include "tests/common/suite.h"
 
@@ -37,7 +39,7 @@
 
 struct host {
 	uint64_t waiting; /* the client whose requests wait for their turn */
-	bool is_full, is_stalled;
+	bool is_full, is_stalled, knows_put;
 	struct identity identity;
 	unsigned pause;
 	unsigned requests, notifications, gone, gave_up;
@@ -199,9 +201,10 @@ host_machine(const struct host *h)
 const struct fsm_method *
 method_find(const struct fsm_ops *ops, struct mp_span name)
 {
+	static const struct fsm_method put = {.kind = FSM_COMMAND};
+
 	(void)ops;
-	(void)name;
-	return NULL;
+	return fake.knows_put && mp_span_eq(name, "put") ? &put : NULL;
 }
 
 enum wire_status
@@ -1511,6 +1514,128 @@ START_TEST(test_only_the_heavy_client_waits_and_is_not_refused)
 }
 END_TEST
 
+/* Send a message without parameters.  Return true if the host gets it. */
+static bool
+reaches_host(int fd, const char *method, bool is_request)
+{
+	const unsigned before = fake.requests + fake.notifications;
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	if (is_request)
+		frame_put_request(&b, 9, method);
+	else
+		frame_put_notify(&b, method);
+	mp_put_array(&b, 0);
+	send_all(fd, b.data, b.len);
+	mp_buf_release(&b);
+	return fake.requests + fake.notifications > before;
+}
+
+/* Let the host report that a request of the waiting client has failed. */
+static void
+fail_waiting(const char *method, enum wire_reason reason)
+{
+	const struct wire_error e = {.status = WIRE_BUSY, .reason = reason};
+
+	service_send(service, fake.waiting,
+	    &(struct host_reply){.type = REPLY_ERROR,
+		.error = &e,
+		.method = mp_span(method, strlen(method))});
+}
+
+/* Start a turn after this time. */
+static void
+tick_after(uint64_t ns)
+{
+	(void)service_tick(
+	    service, (struct host_time){.mono_ns = service->turn_ns + ns});
+}
+
+START_TEST(test_write_that_waited_in_vain_shortens_the_queue)
+{
+	const int fd = greet(NULL, NULL), other = greet(NULL, NULL);
+	const uint64_t id = identify(fd), other_id = identify(other);
+
+	fake.knows_put = true;
+	fake.waiting = id;
+	fail_waiting("put", WIRE_REASON_OVERLOADED);
+	ck_assert(!reaches_host(fd, "put", true));
+	ck_assert_uint_eq(stat_now().flooded, 1);
+	ck_assert(reaches_host(fd, "get", true));
+	ck_assert(reaches_host(fd, "put", false));
+	fake.waiting = other_id;
+	ck_assert(reaches_host(other, "put", true));
+	ck_assert(reaches_host(fd, "put", true));
+	/* The refusals themselves do not prolong the second. */
+	fake.waiting = id;
+	tick_after(900000000);
+	ck_assert(!reaches_host(fd, "put", true));
+	tick_after(100000000);
+	ck_assert(reaches_host(fd, "put", true));
+	close(fd);
+	close(other);
+}
+END_TEST
+
+START_TEST(test_other_failures_keep_the_queue)
+{
+	const int fd = _i == 0 ? greet("cn:a", "") : greet(NULL, NULL);
+
+	fake.knows_put = true;
+	fake.waiting = identify(fd);
+	fail_waiting(_i == 1 ? "get" : "put",
+	    _i == 2 ? WIRE_REASON_NONE : WIRE_REASON_OVERLOADED);
+	ck_assert(reaches_host(fd, "put", true));
+	close(fd);
+}
+END_TEST
+
+/* Return how many requests of this size one event reads, out of 128 KiB. */
+static unsigned
+count_read_at_once(int fd, struct conn *c, size_t len)
+{
+	static const uint8_t value[1 << 15];
+	const unsigned before = fake.requests;
+	unsigned count;
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	while (b.len < 1 << 17) {
+		frame_put_request(&b, 1, "put");
+		mp_put_array(&b, 1);
+		mp_put_bin(&b, value, len);
+	}
+	ck_assert_int_eq(write(fd, b.data, b.len), (ssize_t)b.len);
+	mp_buf_release(&b);
+	conn_read_cb(c->fd, EV_READ, c);
+	count = fake.requests - before;
+	for (int i = 0; i < 4; i++)
+		turn();
+	return count;
+}
+
+START_TEST(test_large_requests_of_a_cancelling_client_are_read_sooner)
+{
+	const int fd = greet(NULL, NULL);
+	struct conn *c = conn_by_id(service, identify(fd));
+
+	ck_assert_uint_lt(count_read_at_once(fd, c, 1 << 15), 4);
+	ck_assert(reaches_host(fd, "cancel", false));
+	ck_assert_uint_eq(count_read_at_once(fd, c, 1 << 15), 4);
+	/* Small requests fill a turn with one read. */
+	ck_assert(!excess_may_read_on(c, 1, 64));
+	ck_assert(!excess_may_read_on(c, 16, 0));
+	tick_after(0);
+	for (int i = 0; i < 256; i++)
+		ck_assert(excess_may_read_on(c, 1, 0));
+	ck_assert(!excess_may_read_on(c, 1, 0));
+	tick_after(1000000000);
+	ck_assert(!excess_may_read_on(c, 1, 0));
+	close(fd);
+}
+END_TEST
+
 START_TEST(test_only_a_late_end_of_input_gives_up_reads)
 {
 	const uint64_t age_ns = _i == 0 ? 0 : 2 * WIRE_HALF_CLOSE_NS;
@@ -1610,6 +1735,10 @@ suite(void)
 	tcase_add_test(t, test_user_with_most_unread_output_loses_a_connection);
 	tcase_add_loop_test(
 	    t, test_only_the_heavy_client_waits_and_is_not_refused, 0, 2);
+	tcase_add_test(t, test_write_that_waited_in_vain_shortens_the_queue);
+	tcase_add_loop_test(t, test_other_failures_keep_the_queue, 0, 3);
+	tcase_add_test(
+	    t, test_large_requests_of_a_cancelling_client_are_read_sooner);
 	tcase_add_loop_test(
 	    t, test_only_a_late_end_of_input_gives_up_reads, 0, 2);
 	tcase_add_test(t, test_pause_does_not_make_an_end_of_input_late);

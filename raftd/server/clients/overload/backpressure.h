@@ -7,8 +7,8 @@
  * requests from lost ones.  If a client cancels requests, the socket would hide
  * further cancellations, and the host would work for nobody.
  */
-#ifndef RAFTD_SERVER_CLIENTS_BACKPRESSURE_H
-#define RAFTD_SERVER_CLIENTS_BACKPRESSURE_H
+#ifndef RAFTD_SERVER_CLIENTS_OVERLOAD_BACKPRESSURE_H
+#define RAFTD_SERVER_CLIENTS_OVERLOAD_BACKPRESSURE_H
 
 #include "raftd/server/clients/connection.h"
 
@@ -18,7 +18,6 @@ bool backpressure_lacks_room(const struct conn *);
 bool backpressure_refuses(const struct conn *);
 /* Pause the connection if it must wait for room.  Return true in that case. */
 bool backpressure_pause(struct conn *);
-void backpressure_note_cancel(struct conn *);
 /*
  * Send WIRE_WAITING to the clients whose requests wait for their turn.  Return
  * the time for the next call.

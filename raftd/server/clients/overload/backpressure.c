@@ -1,10 +1,7 @@
 /*
  * backpressure.c - slow down the clients that send more than the host can do.
  */
-#include "raftd/server/clients/backpressure.h"
-
-/* A client counts as impatient for this long after a cancellation. */
-#define IMPATIENT_NS 1000000000ull
+#include "raftd/server/clients/overload/backpressure.h"
 
 bool
 backpressure_lacks_room(const struct conn *c)
@@ -31,13 +28,6 @@ backpressure_pause(struct conn *c)
 		return false;
 	conn_pause(c, PAUSE_CONN_HOST);
 	return true;
-}
-
-void
-backpressure_note_cancel(struct conn *c)
-{
-	if (host_has_queue(c->service->host))
-		c->impatient_until_ns = c->service->turn_ns + IMPATIENT_NS;
 }
 
 static bool
