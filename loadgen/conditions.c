@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/shell_quote.h"
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/client/endpoint.h"
 #include "raftctl/lib/program/output.h"
@@ -24,26 +25,6 @@
 static char *command_line; /* shell-quoted; never freed */
 
 void
-conditions_put_word(FILE *to, const char *word)
-{
-	static const char plain[] = "abcdefghijklmnopqrstuvwxyz"
-				    "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
-				    "0123456789_-+=.,:/%@";
-
-	if (word[0] != '\0' && word[strspn(word, plain)] == '\0') {
-		fputs(word, to);
-		return;
-	}
-	fputc('\'', to);
-	for (; *word != '\0'; word++)
-		if (*word == '\'')
-			fputs("'\\''", to);
-		else
-			fputc(*word, to);
-	fputc('\'', to);
-}
-
-void
 conditions_save_command(int argc, char **argv)
 {
 	size_t len;
@@ -54,7 +35,7 @@ conditions_save_command(int argc, char **argv)
 	fputs("loadgen", to);
 	for (int i = 1; i < argc; i++) {
 		fputc(' ', to);
-		conditions_put_word(to, argv[i]);
+		shell_put_word(to, argv[i]);
 	}
 	(void)fclose(to);
 }

@@ -28,7 +28,4 @@ json_t *conditions_result(const struct run *, bool interrupted);
  */
 json_t *conditions_leader(const struct endpoint *, unsigned count);
 
-/* Print a word of a command line, with quotes if a shell needs them. */
-void conditions_put_word(FILE *, const char *word);
-
 #endif

@@ -11,11 +11,11 @@
 #include <sys/random.h>
 #include <sysexits.h>
 
-#include "loadgen/conditions.h"
 #include "loadgen/load/operations.h"
 #include "loadgen/load/probes.h"
 #include "loadgen/load/stream_ops.h"
 #include "loadgen/measure.h"
+#include "raftctl/lib/base/shell_quote.h"
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/client/settings.h"
 #include "raftctl/lib/wire/registry.h"
@@ -112,14 +112,14 @@ print_command(const struct run_options *o, const char *text, const char *option,
 	fprintf(stderr, "loadgen: %s: raftctl", text);
 	if (usual == NULL || strcmp(usual, o->endpoints) != 0) {
 		fputs(" -s ", stderr);
-		conditions_put_word(stderr, o->endpoints);
+		shell_put_word(stderr, o->endpoints);
 	}
 	if (group != NULL && group[0] != '\0') {
 		fputs(" -g ", stderr);
-		conditions_put_word(stderr, group);
+		shell_put_word(stderr, group);
 	}
 	fprintf(stderr, " del %s ", option);
-	conditions_put_word(stderr, first);
+	shell_put_word(stderr, first);
 	fprintf(stderr, "%s%s\n", second[0] != '\0' ? " " : "", second);
 }
 
