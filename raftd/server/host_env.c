@@ -177,7 +177,8 @@ env_get_setup(const struct server *s)
 	return (struct setup){.conf = s->conf,
 	    .host = s->host,
 	    .peer = peers_listener(s->peers),
-	    .tls = s->peer_tls};
+	    .tls = s->peer_tls,
+	    .wildcard_hint = s->wildcard.text};
 }
 
 static void

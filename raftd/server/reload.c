@@ -262,7 +262,7 @@ reload_get_gateway_options(
 	struct tls_files peer;
 
 	*o = (struct gateway_options){.name = gateway_name[f],
-	    .listener = s->gateway_listener[f].fd,
+	    .listener = {&s->gateway_listener[f]},
 	    .shared_reads_fd = f == GATEWAY_KAFKA ? s->shared_reads_fd : -1,
 	    .socket = s->internal_address,
 	    .progress_ms = c->gateway_progress_ns / 1000000,
@@ -283,7 +283,7 @@ reload_get_gateway_options(
 	    .connections_max = c->connections_max};
 	o->named_count = f == GATEWAY_KAFKA ? s->kafka_listeners : 0;
 	for (unsigned i = 0; i < o->named_count; i++) {
-		o->named_fd[i] = s->kafka_listener[i].fd;
+		o->listener[1 + i] = &s->kafka_listener[i];
 		o->names[i] = c->kafka_listener[i].name;
 	}
 	conf_tls(c, &o->tls, &peer);

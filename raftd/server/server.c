@@ -715,6 +715,7 @@ server_close_connections(struct server *s)
 	service_free(s->service);
 	peers_free(s->peers);
 	address_cache_free(s->addresses);
+	wildcard_hint_release(&s->wildcard);
 }
 
 static void

@@ -21,6 +21,7 @@
 #include "raftd/host/host.h"
 #include "raftd/server/clients/rule_set.h"
 #include "raftd/server/conf/conf.h"
+#include "raftd/server/conf/wildcard_hint.h"
 #include "raftd/server/monitor/monitor.h"
 #include "raftd/server/open_port.h"
 #include "raftd/server/os/fdpass.h"
@@ -67,6 +68,7 @@ struct server {
 	/* number of listeners that `service` does not own yet */
 	unsigned clients;
 	struct open_port open_port;
+	struct wildcard_hint wildcard;
 	struct store_memory store_memory;
 	struct health_sender health; /* in a group process */
 	struct policy policy;

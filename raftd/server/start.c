@@ -131,15 +131,37 @@ socket_mode(const struct server *s)
 	return mode[users];
 }
 
-static int
-open_listener(const char *address, struct net_listener *l, struct errtext *et)
+/* List the IP addresses in the settings, except for `own`. */
+static unsigned
+list_other_ports(
+    const struct conf *c, const char *own, struct net_sock out[CONF_PORTS_MAX])
 {
+	struct conf_port all[CONF_PORTS_MAX];
+	const unsigned count = conf_list_ports(c, all);
+	struct net_addr a;
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < count; i++)
+		if (strcmp(all[i].address, own) != 0 &&
+		    net_addr_parse(all[i].address, &a, NULL) == 0 &&
+		    !a.is_unix && net_addr_numeric(&a, &out[n]) == 0)
+			n++;
+	return n;
+}
+
+static int
+open_listener(const struct conf *c, const char *address, struct net_listener *l,
+    struct errtext *et)
+{
+	struct net_sock sock[CONF_PORTS_MAX];
+	const struct net_others others = {
+	    sock, list_other_ports(c, address, sock)};
 	char quoted[2 * HOST_ADDR_MAX];
 	struct net_addr addr;
 	int ret = net_addr_parse(address, &addr, et);
 
 	if (ret == 0)
-		ret = net_listen(&addr, l, et);
+		ret = net_listen_among(&addr, &others, l, et);
 	if (ret == 0 && l->spare != NULL)
 		log_event(HOST_WARN,
 		    "event=socket.nospace path=%s text=\"until its disk has "
@@ -156,7 +178,7 @@ open_gateway(struct server *s, enum gateway_kind f, const char *address,
 
 	if (address[0] == '\0')
 		return 0;
-	ret = open_listener(address, &s->gateway_listener[f], et);
+	ret = open_listener(s->conf, address, &s->gateway_listener[f], et);
 	setup_check_listener(gateway_name[f], &s->gateway_listener[f]);
 	if (ret == 0)
 		ret = unix_listener_set_mode(
@@ -171,7 +193,7 @@ open_kafka_listeners(struct server *s, struct errtext *et)
 
 	for (unsigned i = 0; i < c->kafka_listener_count; i++) {
 		const int ret = open_listener(
-		    c->kafka_listener[i].address, &s->kafka_listener[i], et);
+		    c, c->kafka_listener[i].address, &s->kafka_listener[i], et);
 
 		if (ret < 0)
 			return start_name_setting(c, "kafka-listener", ret, et);
@@ -195,7 +217,7 @@ open_gateways(struct server *s, struct errtext *et)
 		return ret;
 	(void)snprintf(s->internal_address, sizeof(s->internal_address),
 	    "unix:%.100s/" CONF_GATEWAY_SOCKET, c->dir);
-	return open_listener(s->internal_address, &s->internal, et);
+	return open_listener(c, s->internal_address, &s->internal, et);
 }
 
 /* Return true if the sockets of a gateway exist, or can be created now. */
@@ -273,7 +295,7 @@ open_sockets(struct server *s, struct errtext *et)
 	int ret;
 
 	for (i = 0; i < c->client_count; i++) {
-		ret = open_listener(c->client[i], &s->client[i], et);
+		ret = open_listener(c, c->client[i], &s->client[i], et);
 		if (ret < 0)
 			return start_name_setting(c, "client", ret, et);
 		s->clients = i + 1;
@@ -287,7 +309,7 @@ open_sockets(struct server *s, struct errtext *et)
 			return ret;
 	}
 	if (c->http[0] != '\0') {
-		ret = open_listener(c->http, &s->http, et);
+		ret = open_listener(c, c->http, &s->http, et);
 		if (ret < 0)
 			return start_name_setting(c, "http", ret, et);
 		setup_check_listener("http", &s->http);
@@ -296,7 +318,7 @@ open_sockets(struct server *s, struct errtext *et)
 	if (ret < 0)
 		return ret;
 	ret = s->group_process == NULL
-		  ? open_listener(c->peer, &peer, et)
+		  ? open_listener(c, c->peer, &peer, et)
 		  : net_addr_parse(c->peer, &peer.addr, et);
 	if (ret < 0)
 		return start_name_setting(c, "peer", ret, et);
@@ -338,6 +360,22 @@ copy_client_address(
 		(int)(strrchr(peer, ':') - peer), peer,
 		listener->port) >= HOST_ADDR_MAX)
 		memcpy(out, listener->text, HOST_ADDR_MAX);
+}
+
+/* Announce a port only once, even if it has a wildcard for each family. */
+static void
+list_client_addresses(const struct server *s, struct host_options *o)
+{
+	o->client_count = 0;
+	for (unsigned i = 0; i < s->clients; i++) {
+		char *next = o->client[o->client_count];
+		unsigned at = 0;
+
+		copy_client_address(next, &s->client[i].addr, o->address);
+		while (strcmp(o->client[at], next) != 0)
+			at++;
+		o->client_count += at == o->client_count;
+	}
 }
 
 /* Copy the address that clients should use, if the gateway is enabled. */
@@ -387,10 +425,7 @@ get_host_options(const struct server *s, struct host_options *o)
 	o->bootstrap_count = c->bootstrap_count;
 	memcpy(o->join, c->join, sizeof(o->join));
 	o->join_count = c->join_count;
-	for (i = 0; i < s->clients; i++)
-		copy_client_address(
-		    o->client[i], &s->client[i].addr, o->address);
-	o->client_count = s->clients;
+	list_client_addresses(s, o);
 	o->places_groups = s->group_process == NULL;
 	if (s->group_process != NULL) {
 		o->server = s->group_process->setup.server;
@@ -696,6 +731,8 @@ start_server(struct server *s)
 	if (s->group_process != NULL)
 		host_handle_notice(s->host, &s->group_process->notice);
 	reload_check_setup(s);
+	if (s->group_process == NULL)
+		wildcard_hint_start(&s->wildcard, s->base, c);
 	if (scrub_has_left_damage(&s->disk))
 		host_recall_damage(s->host);
 	ret = storage_start(s->storage, host_wal(s->host));

@@ -63,6 +63,8 @@ bool child_find(const char *name, char path[PATH_MAX]);
 /* Return 0, or -errno if the program cannot be executed. */
 int child_start(const struct child *, pid_t *);
 
+#define CHILD_FDS_MAX 164 /* a Kafka gateway with all possible sockets */
+
 /*
  * A program to start with child_spawn().  Use child_spawn() if this process
  * uses so much memory that fork(2) is not practical.
@@ -76,7 +78,7 @@ struct child_program {
 		 * of the program.  Every `ours` must be greater than every
 		 * `theirs`, so that no copy overwrites a descriptor that is
 		 * still needed. */
-	} fd[8];
+	} fd[CHILD_FDS_MAX];
 	unsigned fds;
 	/* signals that stay blocked until the new program unblocks them, or
 	 * NULL */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/listener_address.h"
 #include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/etcd/etcd_kv.h"
 #include "raftd/gateway/gateway.h"
@@ -244,6 +245,10 @@ put_url(struct exchange *x, struct mp_buf *b, uint32_t number,
 		return;
 	(void)snprintf(host, sizeof(host), "%.*s", (int)address.len,
 	    (const char *)address.p);
+	if (listener_skip_https(host) != host) {
+		pb_put_text(b, number, host);
+		return;
+	}
 	if (host[0] == '/' || strncmp(host, "unix:", 5) == 0) {
 		(void)snprintf(text, sizeof(text), "unix://%s",
 		    host + (host[0] == '/' ? 0 : 5));

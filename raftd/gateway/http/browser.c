@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "raftctl/lib/base/listener_address.h"
 #include "raftd/gateway/gateway.h"
 
 #define LOCALHOST ".localhost"
@@ -97,7 +98,7 @@ is_own_host(const struct gateway *g, const char *host)
 
 	(void)snprintf(text, sizeof(text), "%.*s", (int)len, host);
 	return *host == '[' || inet_pton(AF_INET, text, &address) == 1 ||
-	       is_same_host(host, g->address) ||
+	       is_same_host(host, listener_skip_https(g->address)) ||
 	       is_same_host(host, "localhost") ||
 	       (len > end_len && is_same_host(host + len - end_len, LOCALHOST));
 }

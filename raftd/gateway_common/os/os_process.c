@@ -105,6 +105,25 @@ read_settings(struct process *d, const uint8_t *data, size_t len)
 	return d->service->settings(d, &m);
 }
 
+/* Add the additional sockets of listeners that have several addresses. */
+static bool
+add_further_sockets(struct process *d, struct mp_cur *list, uint32_t named)
+{
+	uint64_t listener;
+	uint32_t count;
+
+	if (mp_read_array(list, &count) < 0 ||
+	    count > OS_LISTENERS_MAX - 1 - named)
+		return false;
+	for (uint32_t i = 0; i < count; i++) {
+		if (mp_read_u64(list, &listener) < 0 || listener > named)
+			return false;
+		sockets_add_listener(d, KAFKA_LISTENERS_FD + (int)(named + i),
+		    (unsigned)listener);
+	}
+	return true;
+}
+
 /* Add the main listener, and one for each name in the first settings. */
 static bool
 add_listeners(struct process *d, const uint8_t *data, size_t len)
@@ -118,10 +137,11 @@ add_listeners(struct process *d, const uint8_t *data, size_t len)
 		mp_read_array(&c, &count) < 0) ||
 	    count > KAFKA_LISTENERS_MAX)
 		return false;
-	sockets_add_listener(d, PROCESS_FD_LISTENER);
-	for (int i = 0; i < (int)count; i++)
-		sockets_add_listener(d, KAFKA_LISTENERS_FD + i);
-	return true;
+	sockets_add_listener(d, PROCESS_FD_LISTENER, 0);
+	for (unsigned i = 0; i < count; i++)
+		sockets_add_listener(d, KAFKA_LISTENERS_FD + (int)i, 1 + i);
+	return mp_get(&m, "sockets", &c) < 0 ||
+	       add_further_sockets(d, &c, count);
 }
 
 /* ---- the channel and the stop -------------------------------------------- */

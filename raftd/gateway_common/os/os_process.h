@@ -16,6 +16,7 @@
 #include <event2/event_struct.h>
 #include <pthread.h>
 
+#include "raftctl/lib/base/listener_address.h"
 #include "raftctl/lib/client/endpoint.h"
 #include "raftctl/lib/tls/tls.h"
 #include "raftctl/lib/wire/kafka_listeners.h"
@@ -25,13 +26,15 @@
 #define PROCESS_FD_CHANNEL 3
 #define PROCESS_FD_LISTENER 4
 #define OS_READ_LEN 65536
+#define OS_LISTENERS_MAX ((1 + KAFKA_LISTENERS_MAX) * LISTENER_SOCKETS_MAX)
 
 struct os_process {
 	struct process_env env; /* first member, see os_of() */
 	struct event_base *base;
 	struct refusal_log refusals;
-	/* the main listener, and then the named ones */
-	struct event accept[1 + KAFKA_LISTENERS_MAX];
+	/* the listening sockets, and the number of each one's listener */
+	struct event accept[OS_LISTENERS_MAX];
+	unsigned listener_of[OS_LISTENERS_MAX];
 	unsigned listeners;
 	struct event channel, drain;
 	struct tls *tls;	  /* for clients over TCP; NULL: no TLS */
@@ -67,8 +70,11 @@ void os_env_init(struct process_env *);
 
 /* sockets.c */
 void sockets_init_env(struct process_env *);
-/* Add a listener, which accepts clients when the process is ready. */
-void sockets_add_listener(struct process *, int fd);
+/*
+ * Add a socket, which accepts clients when the process is ready.  `listener` is
+ * 0 for the main listener, and counts the named ones from 1.
+ */
+void sockets_add_listener(struct process *, int fd, unsigned listener);
 /*
  * Stop listening in two steps, a few milliseconds apart.  The first step admits
  * no new clients.  The second step accepts those that have connected.

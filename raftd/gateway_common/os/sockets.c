@@ -278,16 +278,16 @@ sockets_add(struct process *d, int fd)
 }
 
 static void
-accept_clients(struct process *d, unsigned listener, int max)
+accept_clients(struct process *d, unsigned at, int max)
 {
-	struct event *accept = &os_of(d)->accept[listener];
+	struct event *accept = &os_of(d)->accept[at];
 	int fd;
 
 	for (int i = 0; i < max; i++) {
 		fd = accept4(event_get_fd(accept), NULL, NULL,
 		    SOCK_NONBLOCK | SOCK_CLOEXEC);
 		if (fd >= 0) {
-			add_client(d, fd, listener);
+			add_client(d, fd, os_of(d)->listener_of[at]);
 			continue;
 		}
 		/*
@@ -312,11 +312,12 @@ accept_cb(evutil_socket_t fd, short what, void *arg)
 }
 
 void
-sockets_add_listener(struct process *d, int fd)
+sockets_add_listener(struct process *d, int fd, unsigned listener)
 {
 	struct os_process *os = os_of(d);
 
 	(void)fcntl(fd, F_SETFD, FD_CLOEXEC);
+	os->listener_of[os->listeners] = listener;
 	(void)event_assign(&os->accept[os->listeners++], os->base, fd,
 	    EV_READ | EV_PERSIST, accept_cb, d);
 }

@@ -24,16 +24,20 @@
 #include "raftctl/lib/wire/shared_reads.h"
 #include "raftd/server/children/restart_delay.h"
 #include "raftd/server/os/log.h"
+#include "raftd/server/os/net.h"
 
 /* enough for FIXED_TABLES_MAX tables and GATEWAY_USERS_MAX users */
 #define REPORT_LEN_MAX 65536
+/* all sockets but the first one of the main listener */
+#define FURTHER_MAX ((1 + KAFKA_LISTENERS_MAX) * LISTENER_SOCKETS_MAX - 1)
+static_assert(3 + FURTHER_MAX <= CHILD_FDS_MAX);
 
 struct gateway_process {
 	const char *name;
 	char path[PATH_MAX];
 	int listener, shared_reads_fd;
-	int named_fd[KAFKA_LISTENERS_MAX]; /* our own copies */
-	unsigned named_count;
+	int further_fd[FURTHER_MAX]; /* our own copies */
+	unsigned further_count;
 	struct mp_buf settings; /* encoded settings to send to the program */
 	pid_t pid;		/* 0: not running */
 	int channel;
@@ -48,13 +52,53 @@ struct gateway_process {
 	struct policy_link policy;
 };
 
+/* Return the socket of a listener that is passed first. */
+static int
+get_first_socket(const struct net_listener *l)
+{
+	return l->addr.is_unix ? l->fd : l->socket[0];
+}
+
+struct further_socket {
+	int fd;
+	unsigned listener;
+};
+
+/* List the sockets in the order in which the program inherits them. */
+static unsigned
+list_further_sockets(
+    const struct gateway_options *o, struct further_socket out[FURTHER_MAX])
+{
+	unsigned n = 0;
+
+	for (unsigned i = 1; i <= o->named_count; i++)
+		out[n++] = (struct further_socket){
+		    get_first_socket(o->listener[i]), i};
+	for (unsigned i = 0; i <= o->named_count; i++)
+		for (unsigned k = 1; k < o->listener[i]->socket_count; k++)
+			out[n++] = (struct further_socket){
+			    o->listener[i]->socket[k], i};
+	return n;
+}
+
+static void
+pack_sockets(struct mp_buf *b, const struct gateway_options *o)
+{
+	struct further_socket further[FURTHER_MAX];
+	const unsigned count = list_further_sockets(o, further);
+
+	mp_put_array(b, count - o->named_count);
+	for (unsigned i = o->named_count; i < count; i++)
+		mp_put_u64(b, further[i].listener);
+}
+
 static void
 pack_settings(struct mp_buf *b, const struct gateway_options *o)
 {
 	bool tls = o->tls.authority != NULL;
 
 	mp_buf_reset(b);
-	mp_put_map(b, 17 + (tls ? 3 : 0));
+	mp_put_map(b, 18 + (tls ? 3 : 0));
 	mp_put_kv_str(b, "socket", o->socket);
 	mp_put_kv_u64(b, "value_max", o->value_len_max);
 	mp_put_kv_u64(b, "batch_max", o->batch_len_max);
@@ -75,6 +119,8 @@ pack_settings(struct mp_buf *b, const struct gateway_options *o)
 	mp_put_array(b, o->named_count);
 	for (unsigned i = 0; i < o->named_count; i++)
 		mp_put_str(b, o->names[i]);
+	mp_put_str(b, "sockets");
+	pack_sockets(b, o);
 	if (tls) {
 		mp_put_kv_str(b, "ca", o->tls.authority);
 		mp_put_kv_str(b, "cert", o->tls.certificate);
@@ -133,24 +179,27 @@ spawn_gateway(struct gateway_process *g, int channel)
 	    .fds = g->shared_reads_fd >= 0 ? 3 : 2,
 	    .own_group = true};
 
-	for (unsigned i = 0; i < g->named_count; i++) {
-		program.fd[program.fds].ours = g->named_fd[i];
+	for (unsigned i = 0; i < g->further_count; i++) {
+		program.fd[program.fds].ours = g->further_fd[i];
 		program.fd[program.fds++].theirs = KAFKA_LISTENERS_FD + (int)i;
 	}
 	return child_spawn(&program, &g->pid);
 }
 
-/* Copy the named listeners to descriptors that no spawn overwrites. */
+/* Copy the further sockets to descriptors that no spawn overwrites. */
 static bool
 copy_listeners(struct gateway_process *g, const struct gateway_options *o)
 {
-	while (g->named_count < o->named_count) {
-		const int fd = fcntl(o->named_fd[g->named_count],
-		    F_DUPFD_CLOEXEC, KAFKA_LISTENERS_FD + KAFKA_LISTENERS_MAX);
+	struct further_socket further[FURTHER_MAX];
+	const unsigned count = list_further_sockets(o, further);
+
+	while (g->further_count < count) {
+		const int fd = fcntl(further[g->further_count].fd,
+		    F_DUPFD_CLOEXEC, KAFKA_LISTENERS_FD + (int)count);
 
 		if (fd < 0)
 			return false;
-		g->named_fd[g->named_count++] = fd;
+		g->further_fd[g->further_count++] = fd;
 	}
 	return true;
 }
@@ -245,7 +294,7 @@ gateway_process_new(struct event_base *base, const struct gateway_options *o,
 	g->name = o->name;
 	g->channel = -1;
 	g->refused_total = refused;
-	g->listener = o->listener;
+	g->listener = get_first_socket(o->listener[0]);
 	g->shared_reads_fd = o->shared_reads_fd;
 	mp_buf_init(&g->settings);
 	pack_settings(&g->settings, o);
@@ -364,8 +413,8 @@ gateway_process_free(struct gateway_process *g)
 		(void)kill(g->pid, SIGKILL);
 		(void)waitpid(g->pid, NULL, 0);
 	}
-	for (unsigned i = 0; i < g->named_count; i++)
-		(void)close(g->named_fd[i]);
+	for (unsigned i = 0; i < g->further_count; i++)
+		(void)close(g->further_fd[i]);
 	mp_buf_release(&g->settings);
 	free(g);
 }

@@ -29,6 +29,8 @@
  *	login		true: a client without a certificate must log in
  *	insecure	true: accept passwords without TLS
  *	listeners	names of the further listeners, in their order
+ *	sockets		for each additional socket, the number of its listener:
+ *			0 for the main one, 1 for the first name, and so on
  *	ca, cert, key	TLS files; missing without TLS
  * A packet with the key `drain` has no settings.  It makes the gateway refuse
  * new clients, finish its requests and exit.  The gateway exits immediately
@@ -42,7 +44,8 @@
  *	refused		connections that it has refused, or closed to make room
  *
  * raftd-kafka also inherits the memory of raftctl/lib/wire/shared_reads.h, and
- * the listeners of raftctl/lib/wire/kafka_listeners.h.
+ * the listeners of raftctl/lib/wire/kafka_listeners.h.  If a listener has
+ * several sockets, the additional ones follow in the next descriptors.
  *
  * Threads: the event thread.
  */
@@ -68,14 +71,15 @@
  */
 #define GATEWAY_SETTLED_NS 30000000000ull
 
+struct net_listener;
+
 struct gateway_options {
 	const char *name; /* "gateway" or "kafka", a static string */
-	int listener;
-	int shared_reads_fd; /* -1: none; stays open, like the listener */
-	/* further listeners, which have names */
-	int named_fd[KAFKA_LISTENERS_MAX];
+	/* the main listener, and then the further ones, which have names */
+	const struct net_listener *listener[1 + KAFKA_LISTENERS_MAX];
 	const char *names[KAFKA_LISTENERS_MAX];
 	unsigned named_count;
+	int shared_reads_fd; /* -1: none; stays open, like the listener */
 	const char *socket;
 	uint64_t value_len_max, connections_max, client_output_max;
 	uint64_t batch_len_max;

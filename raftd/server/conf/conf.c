@@ -84,7 +84,7 @@ const struct conf_setting conf_settings[] = {
 	.argument = "ADDR", .help = "listen here for HTTP and etcd clients"},
     {"gateway-advertise", 0, "RAFT_GATEWAY_ADVERTISE", CONF_ADDRESS,
 	TEXT(gateway_advertise), .argument = "ADDR",
-	.help = "gateway address to report to clients"},
+	.help = "gateway address or https URL to report"},
     {"gateway-login", 0, "RAFT_GATEWAY_LOGIN", CONF_BOOL, AT(gateway_login),
 	.help = "etcd clients: password or certificate"},
     {"gateway-progress", 0, "RAFT_GATEWAY_PROGRESS", CONF_DURATION,
@@ -359,6 +359,29 @@ conf_own_address(const struct conf *c)
 	return c->peer;
 }
 
+unsigned
+conf_list_ports(const struct conf *c, struct conf_port all[CONF_PORTS_MAX])
+{
+	const struct conf_port fixed[] = {
+	    {"peer", c->peer, ""},
+	    {"http", c->http, ""},
+	    {"gateway", c->gateway, c->gateway_advertise},
+	    {"kafka", c->kafka, c->kafka_advertise},
+	};
+	unsigned n = 0;
+
+	for (size_t i = 0; i < sizeof(fixed) / sizeof(fixed[0]); i++)
+		if (fixed[i].address[0] != '\0')
+			all[n++] = fixed[i];
+	for (unsigned i = 0; i < c->client_count; i++)
+		all[n++] = (struct conf_port){"client", c->client[i], ""};
+	for (unsigned i = 0; i < c->kafka_listener_count; i++)
+		all[n++] = (struct conf_port){"kafka-listener",
+		    c->kafka_listener[i].address,
+		    c->kafka_listener[i].advertise};
+	return n;
+}
+
 /* ---- checks -------------------------------------------------------------- */
 
 static int
@@ -530,26 +553,13 @@ advise_on_peer(const struct conf *c)
 static int
 check_distinct(const struct conf *c, struct errtext *et)
 {
-	struct listener {
-		const char *setting, *address;
-	} all[4 + CONF_CLIENTS_MAX + KAFKA_LISTENERS_MAX] = {
-	    {"peer", c->peer},
-	    {"http", c->http},
-	    {"gateway", c->gateway},
-	    {"kafka", c->kafka},
-	};
-	unsigned n = 4;
+	struct conf_port all[CONF_PORTS_MAX];
+	const unsigned n = conf_list_ports(c, all);
 
-	for (unsigned i = 0; i < c->client_count; i++)
-		all[n++] = (struct listener){"client", c->client[i]};
-	for (unsigned i = 0; i < c->kafka_listener_count; i++)
-		all[n++] = (struct listener){
-		    "kafka-listener", c->kafka_listener[i].address};
 	for (unsigned i = 0; i < n; i++) {
 		const char *port = strrchr(all[i].address, ':');
 
-		if (all[i].address[0] == '\0' ||
-		    (port != NULL && strcmp(port, ":0") == 0))
+		if (port != NULL && strcmp(port, ":0") == 0)
 			continue;
 		for (unsigned j = 0; j < i; j++)
 			if (strcmp(all[i].address, all[j].address) == 0)
@@ -558,7 +568,9 @@ check_distinct(const struct conf *c, struct errtext *et)
 				    "'%s'%s",
 				    all[j].setting, all[i].setting,
 				    all[i].address,
-				    j == 0 ? advise_on_peer(c) : "");
+				    all[j].address == c->peer
+					? advise_on_peer(c)
+					: "");
 	}
 	return 0;
 }
@@ -584,8 +596,8 @@ check_addresses(const struct conf *c, struct errtext *et)
 	for (i = 0; i < c->kafka_listener_count; i++)
 		if (check_kafka_listener(c, &c->kafka_listener[i], et) < 0)
 			return -EINVAL;
-	if (check_gateway_advertised(
-		"gateway", c->gateway, c->gateway_advertise, et) < 0 ||
+	if (check_gateway_advertised("gateway", c->gateway,
+		listener_skip_https(c->gateway_advertise), et) < 0 ||
 	    check_gateway_advertised(
 		"kafka", c->kafka, c->kafka_advertise, et) < 0)
 		return -EINVAL;

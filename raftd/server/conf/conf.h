@@ -124,6 +124,14 @@ struct conf {
 	uint8_t source[CONF_SETTINGS_MAX]; /* enum conf_source */
 };
 
+/* An address at which the server listens.  The strings belong to the conf. */
+struct conf_port {
+	const char *setting, *address;
+	const char *advertised; /* for the clients of a gateway, or "" */
+};
+
+#define CONF_PORTS_MAX (4 + CONF_CLIENTS_MAX + KAFKA_LISTENERS_MAX)
+
 enum conf_type {
 	CONF_TEXT,
 	CONF_ADDRESS,
@@ -170,6 +178,8 @@ bool conf_is_set(const struct conf *, const char *name);
 int conf_validate(struct conf *, struct errtext *);
 /* Return the address at which other servers connect to this server. */
 const char *conf_own_address(const struct conf *);
+/* List the addresses at which the server listens, and return their number. */
+unsigned conf_list_ports(const struct conf *, struct conf_port[CONF_PORTS_MAX]);
 /*
  * Get the TLS files for connections with clients and with other servers.  If
  * TLS is off, `authority` is NULL.  The paths are valid as long as the

@@ -163,10 +163,28 @@ parse_word(const struct conf_setting *s, const char *value, uint64_t *out,
 }
 
 static int
+check_address(
+    const struct conf_setting *s, const char *text, struct errtext *et)
+{
+	const char *rest = listener_skip_https(text);
+	struct net_addr addr;
+
+	if (s->offset != offsetof(struct conf, gateway_advertise) ||
+	    rest == text)
+		return net_addr_parse(text, &addr, et);
+	if (strpbrk(rest, "/@?# ") != NULL ||
+	    net_addr_parse(rest, &addr, NULL) < 0 || addr.is_unix)
+		return errtext(et, -EINVAL,
+		    "invalid URL '%.64s': write https://host:port, without a "
+		    "path",
+		    text);
+	return 0;
+}
+
+static int
 parse_text(const struct conf_setting *s, const char *value, char *out,
     struct errtext *et)
 {
-	struct net_addr addr;
 	size_t len = strlen(value);
 
 	if (len == 0)
@@ -174,7 +192,7 @@ parse_text(const struct conf_setting *s, const char *value, char *out,
 	if (len >= s->size)
 		return errtext(et, -EINVAL,
 		    "the value is longer than %zu bytes", s->size - 1);
-	if (s->type == CONF_ADDRESS && net_addr_parse(value, &addr, et) < 0)
+	if (s->type == CONF_ADDRESS && check_address(s, value, et) < 0)
 		return -EINVAL;
 	memcpy(out, value, len + 1);
 	return 0;

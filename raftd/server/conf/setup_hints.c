@@ -9,28 +9,46 @@
 #include <string.h>
 
 #include "raftd/server/conf/conf_mistakes.h"
+#include "raftd/server/conf/wildcard_hint.h"
 #include "raftd/server/os/log.h"
+#include "raftd/server/os/tcp_listener.h"
 
 #define HINT_LEN_MAX 832
 #define HINTS_MAX 3
+static_assert(HINT_LEN_MAX >= WILDCARD_HINT_MAX);
 
 /* An address on which the server listens, or would listen. */
 struct binding {
 	struct net_addr addr;
-	char loopback[INET6_ADDRSTRLEN]; /* its IP address; "": not loopback */
+	/* one of its IP addresses if all of them are loopback, or else "" */
+	char loopback[INET6_ADDRSTRLEN];
 };
+
+/* Add an IP address to a binding.  Return false if it is not loopback. */
+static bool
+add_loopback(struct binding *b, const struct net_sock *s)
+{
+	if (!net_sock_is_loopback(s))
+		b->loopback[0] = '\0';
+	else if (b->loopback[0] == '\0')
+		net_sock_ip(s, b->loopback);
+	return b->loopback[0] != '\0';
+}
 
 /* Get the binding of a socket.  Return false unless it is a TCP listener. */
 static bool
 get_binding(const struct net_listener *l, struct binding *b)
 {
-	struct net_sock s = {.len = sizeof(struct sockaddr_in6)};
-
 	if (l->fd < 0 || l->addr.is_unix)
 		return false;
 	*b = (struct binding){.addr = l->addr};
-	if (getsockname(l->fd, &s.sa, &s.len) == 0 && net_sock_is_loopback(&s))
-		net_sock_ip(&s, b->loopback);
+	for (unsigned i = 0; i < l->socket_count; i++) {
+		struct net_sock s = {.len = sizeof(struct sockaddr_in6)};
+
+		if (getsockname(l->socket[i], &s.sa, &s.len) == 0 &&
+		    !add_loopback(b, &s))
+			break;
+	}
 	return true;
 }
 
@@ -38,20 +56,22 @@ get_binding(const struct net_listener *l, struct binding *b)
 static bool
 predict_binding(const char *address, struct binding *b)
 {
-	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-	struct net_sock s = {.len = 0};
 	struct addrinfo *list;
 
 	b->loopback[0] = '\0';
 	if (net_addr_parse(address, &b->addr, NULL) < 0 || b->addr.is_unix)
 		return false;
-	if (getaddrinfo(b->addr.host, NULL, &hints, &list) != 0)
+	if (tcp_listener_resolve(&b->addr, &list, NULL) < 0)
 		return true;
-	if (list->ai_addrlen <= sizeof(s.in6))
-		memcpy(&s.in6, list->ai_addr, list->ai_addrlen);
+	for (const struct addrinfo *ai = list; ai != NULL; ai = ai->ai_next) {
+		struct net_sock s = {.len = 0};
+
+		if (ai->ai_addrlen <= sizeof(s.in6))
+			memcpy(&s.in6, ai->ai_addr, ai->ai_addrlen);
+		if (!add_loopback(b, &s))
+			break;
+	}
 	freeaddrinfo(list);
-	if (net_sock_is_loopback(&s))
-		net_sock_ip(&s, b->loopback);
 	return true;
 }
 
@@ -187,7 +207,9 @@ setup_put_hints(const struct setup *s, struct mp_buf *b)
 	char hint[HINTS_MAX][HINT_LEN_MAX];
 	unsigned n = find_hints(s, hint);
 
-	mp_put_array(b, n);
+	mp_put_array(b, n + (s->wildcard_hint[0] != '\0'));
+	if (s->wildcard_hint[0] != '\0')
+		mp_put_str(b, s->wildcard_hint);
 	for (unsigned i = 0; i < n; i++)
 		mp_put_str(b, hint[i]);
 }
@@ -236,6 +258,8 @@ setup_print_hints(const struct conf *c, const struct tls *tls, FILE *to)
 	for (unsigned i = 0; i < c->kafka_listener_count; i++)
 		print_name_hint(
 		    "kafka-listener", c->kafka_listener[i].address, to);
+	if (wildcard_hint_find(c, hint))
+		print_hint(hint, to);
 	if (net_addr_parse(conf_own_address(c), &self, NULL) < 0)
 		return;
 	if (predict_binding(c->peer, &peer) && check_peer(&peer, &self, hint))

@@ -18,6 +18,7 @@ struct setup {
 	const struct host *host;
 	const struct net_listener *peer; /* listener for other servers */
 	const struct tls *tls;		 /* for other servers; NULL: no TLS */
+	const char *wildcard_hint;	 /* see wildcard_hint.h; can be "" */
 };
 
 void setup_log_hints(const struct setup *);

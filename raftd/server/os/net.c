@@ -17,6 +17,7 @@
 
 #include "raftctl/lib/base/spare_socket.h"
 #include "raftctl/lib/base/wait_for_kernel.h"
+#include "raftd/server/os/tcp_listener.h"
 #include "raftd/server/os/unix_listener.h"
 
 /*
@@ -166,11 +167,16 @@ net_addr_is_wildcard(const struct net_addr *addr)
 {
 	struct net_sock s;
 
-	if (addr->is_unix || net_addr_numeric(addr, &s) != 0)
-		return false;
-	return s.sa.sa_family == AF_INET
-		   ? s.in4.sin_addr.s_addr == INADDR_ANY
-		   : IN6_IS_ADDR_UNSPECIFIED(&s.in6.sin6_addr);
+	return net_addr_numeric(addr, &s) == 0 && net_sock_is_wildcard(&s);
+}
+
+bool
+net_sock_is_wildcard(const struct net_sock *s)
+{
+	if (s->sa.sa_family == AF_INET)
+		return s->in4.sin_addr.s_addr == INADDR_ANY;
+	return s->sa.sa_family == AF_INET6 &&
+	       IN6_IS_ADDR_UNSPECIFIED(&s->in6.sin6_addr);
 }
 
 bool
@@ -208,79 +214,30 @@ socket_new(int family)
 	return fd;
 }
 
-/* If port 0 was requested, store the port that the kernel has chosen. */
-static void
-set_actual_port(struct net_listener *l)
+int
+net_listen_among(const struct net_addr *a, const struct net_others *others,
+    struct net_listener *out, struct errtext *et)
 {
-	struct net_sock s = {.len = sizeof(struct sockaddr_in6)};
-	char port[8], *colon;
+	struct addrinfo *list = NULL;
+	unsigned waited_ms = 0;
+	int ret = a->is_unix ? 0 : tcp_listener_resolve(a, &list, et);
 
-	if (l->addr.port != 0 || getsockname(l->fd, &s.sa, &s.len) < 0)
-		return;
-	l->addr.port = ntohs(
-	    s.sa.sa_family == AF_INET6 ? s.in6.sin6_port : s.in4.sin_port);
-	(void)snprintf(port, sizeof(port), "%u", l->addr.port);
-	colon = strrchr(l->addr.text, ':');
-	if (colon != NULL &&
-	    (size_t)(colon + 1 - l->addr.text) + sizeof(port) <=
-		sizeof(l->addr.text))
-		memcpy(colon + 1, port, strlen(port) + 1);
-}
-
-static int
-listen_tcp(
-    const struct net_addr *a, struct net_listener *out, struct errtext *et)
-{
-	struct addrinfo hints = {
-	    .ai_socktype = SOCK_STREAM,
-	    .ai_flags = AI_NUMERICSERV | AI_PASSIVE,
-	};
-	struct addrinfo *list, *ai;
-	char port[8];
-	int fd = -1, ret, one = 1;
-
-	(void)snprintf(port, sizeof(port), "%u", a->port);
-	ret = getaddrinfo(a->host, port, &hints, &list);
-	if (ret != 0)
-		return errtext(et, -EHOSTUNREACH, "cannot resolve '%s': %s",
-		    a->host, gai_strerror(ret));
-	ret = -EADDRNOTAVAIL;
-	for (ai = list; ai != NULL; ai = ai->ai_next) {
-		fd = socket_new(ai->ai_family);
-		if (fd < 0) {
-			ret = fd;
-			continue;
-		}
-		(void)setsockopt(
-		    fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
-		if (bind(fd, ai->ai_addr, ai->ai_addrlen) == 0 &&
-		    listen(fd, NET_BACKLOG) == 0)
-			break;
-		ret = -errno;
-		(void)close(fd);
-		fd = -1;
-	}
-	freeaddrinfo(list);
-	if (fd < 0)
-		return errtext(et, ret, "cannot listen on '%s': %s", a->text,
-		    strerror(-ret));
-	*out = (struct net_listener){.fd = fd, .addr = *a};
-	set_actual_port(out);
-	return 0;
+	if (ret < 0)
+		return ret;
+	do
+		ret = a->is_unix ? unix_listener_open(a, out, et)
+				 : tcp_listener_open(a, list, others, out, et);
+	while (ret == -EADDRINUSE && wait_for_kernel(&waited_ms));
+	if (list != NULL)
+		freeaddrinfo(list);
+	return ret;
 }
 
 int
 net_listen(
     const struct net_addr *a, struct net_listener *out, struct errtext *et)
 {
-	unsigned waited_ms = 0;
-	int ret;
-
-	do
-		ret = a->is_unix ? unix_listener_open(a, out, et)
-				 : listen_tcp(a, out, et);
-	while (ret == -EADDRINUSE && wait_for_kernel(&waited_ms));
-	return ret;
+	return net_listen_among(a, &(struct net_others){}, out, et);
 }
 
 void
@@ -288,8 +245,11 @@ net_listener_close(struct net_listener *l)
 {
 	if (l->fd < 0)
 		return;
-	if (l->addr.is_unix)
-		unix_listener_release(l);
+	if (!l->addr.is_unix) {
+		tcp_listener_close(l);
+		return;
+	}
+	unix_listener_release(l);
 	(void)close(l->fd);
 	l->fd = -1;
 }
@@ -301,8 +261,12 @@ net_accept(const struct net_listener *l)
 
 	if (l->spare != NULL)
 		return unix_listener_accept(l);
+	const int ready = l->addr.is_unix ? l->fd : tcp_listener_find_ready(l);
+
+	if (ready < 0)
+		return ready;
 	do
-		fd = accept4(l->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+		fd = accept4(ready, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 	while (fd < 0 && errno == EINTR);
 	if (fd < 0)
 		return -errno;

@@ -16,6 +16,7 @@
 #include <sys/un.h>
 
 #include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/base/listener_address.h"
 #include "raftctl/lib/base/user_counts.h"
 #include "raftd/host/host.h"
 
@@ -55,6 +56,7 @@ bool net_addr_is_local(const struct net_addr *);
 int net_addr_numeric(const struct net_addr *, struct net_sock *);
 /* Return true for the hosts 0.0.0.0 and [::]. */
 bool net_addr_is_wildcard(const struct net_addr *);
+bool net_sock_is_wildcard(const struct net_sock *);
 bool net_sock_is_loopback(const struct net_sock *);
 /* Format the IP address of a socket.  Set `ip` to "" if it has none. */
 void net_sock_ip(const struct net_sock *, char ip[INET6_ADDRSTRLEN]);
@@ -62,11 +64,19 @@ void net_sock_ip(const struct net_sock *, char ip[INET6_ADDRSTRLEN]);
 void net_get_own_ip(int fd, char ip[INET6_ADDRSTRLEN]);
 
 struct net_listener {
-	int fd;
+	int fd;		       /* readable while a client waits */
+	unsigned socket_count; /* only for TCP, see tcp_listener.h */
+	int socket[LISTENER_SOCKETS_MAX];
 	struct net_addr addr; /* port 0 is replaced with the actual port */
 	dev_t dev;	      /* dev and ino identify our Unix socket file */
 	ino_t ino;
 	struct spare_listener *spare; /* see unix_listener.h; usually NULL */
+};
+
+/* The IP addresses and ports of the other listeners of a server. */
+struct net_others {
+	const struct net_sock *sock;
+	unsigned count;
 };
 
 /*
@@ -79,6 +89,12 @@ struct net_listener {
  */
 int net_listen(
     const struct net_addr *, struct net_listener *, struct errtext *);
+/*
+ * Do the same, but leave their addresses to the other listeners: a name skips
+ * them, and [::] excludes IPv4 if one of them has IPv4 at the same port.
+ */
+int net_listen_among(const struct net_addr *, const struct net_others *,
+    struct net_listener *, struct errtext *);
 /*
  * Close the listener.  Also remove the file of its Unix socket, unless another
  * server has replaced the file.

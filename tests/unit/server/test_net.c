@@ -1,9 +1,12 @@
 /*
  * test_net.c - addresses and sockets.
  */
+#include <arpa/inet.h>
 #include <check.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <netdb.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +15,7 @@
 #include <unistd.h>
 
 #include "raftd/server/os/net.h"
+#include "raftd/server/os/tcp_listener.h"
 #include "tests/common/suite.h"
 
 static char dir[64], path[96];
@@ -221,6 +225,129 @@ START_TEST(test_port_0_is_replaced_by_the_chosen_port)
 }
 END_TEST
 
+/* The result of the resolver for a name.  Port 0 lets tests run in parallel. */
+struct name {
+	struct addrinfo info[LISTENER_SOCKETS_MAX + 1];
+	struct sockaddr_in ip[LISTENER_SOCKETS_MAX + 1];
+	unsigned count;
+};
+
+/* Return the address 127.96.0.N, which no other test uses. */
+static uint32_t
+loopback(unsigned n)
+{
+	return 0x7f600000u + n;
+}
+
+static void
+add_ip(struct name *n, uint32_t ip)
+{
+	const unsigned i = n->count++;
+
+	n->ip[i] = (struct sockaddr_in){
+	    .sin_family = AF_INET, .sin_addr.s_addr = htonl(ip)};
+	n->info[i] = (struct addrinfo){.ai_family = AF_INET,
+	    .ai_addr = (struct sockaddr *)&n->ip[i],
+	    .ai_addrlen = sizeof(n->ip[i])};
+	if (i > 0)
+		n->info[i - 1].ai_next = &n->info[i];
+}
+
+static int
+listen_at(const struct name *n, uint16_t port, struct net_listener *l)
+{
+	struct net_addr a = addr("name:0");
+	int ret, tries = 0;
+
+	a.port = port;
+	/* As net_listen() does, retry if the chosen port is partly in use. */
+	do
+		ret = tcp_listener_open(
+		    &a, n->info, &(struct net_others){}, l, &et);
+	while (ret == -EADDRINUSE && port == 0 && ++tries < 100);
+	return ret;
+}
+
+static void
+check_accepts(const struct net_listener *l, uint32_t ip)
+{
+	const struct sockaddr_in to = {.sin_family = AF_INET,
+	    .sin_port = htons(l->addr.port),
+	    .sin_addr.s_addr = htonl(ip)};
+	const int client = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	struct pollfd p = {.fd = l->fd, .events = POLLIN};
+
+	ck_assert_int_eq(
+	    connect(client, (const struct sockaddr *)&to, sizeof(to)), 0);
+	ck_assert_int_eq(poll(&p, 1, 60000), 1);
+	const int fd = net_accept(l);
+
+	ck_assert_int_ge(fd, 0);
+	ck_assert_int_eq(net_accept(l), -EAGAIN);
+	(void)close(client);
+	(void)close(fd);
+}
+
+static int
+first_free_descriptor(void)
+{
+	const int fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
+
+	(void)close(fd);
+	return fd;
+}
+
+START_TEST(test_name_listens_on_all_addresses_up_to_the_limit)
+{
+	const int free_fd = first_free_descriptor();
+	struct net_listener l;
+	struct name n = {};
+
+	for (unsigned i = 1; i <= LISTENER_SOCKETS_MAX; i++)
+		add_ip(&n, loopback(i));
+	ck_assert_int_eq(listen_at(&n, 0, &l), 0);
+	for (unsigned i = 1; i <= LISTENER_SOCKETS_MAX; i++)
+		check_accepts(&l, loopback(i));
+	net_listener_close(&l);
+	add_ip(&n, loopback(LISTENER_SOCKETS_MAX + 1));
+	ck_assert_int_eq(listen_at(&n, 0, &l), -E2BIG);
+	ck_assert_int_eq(first_free_descriptor(), free_fd);
+}
+END_TEST
+
+START_TEST(test_repeated_address_and_later_wildcard_are_skipped)
+{
+	struct net_listener l;
+	struct name n = {};
+
+	add_ip(&n, loopback(1));
+	add_ip(&n, loopback(1));
+	add_ip(&n, INADDR_ANY);
+	ck_assert_int_eq(listen_at(&n, 0, &l), 0);
+	ck_assert_uint_eq(l.socket_count, 1);
+	check_accepts(&l, loopback(1));
+	net_listener_close(&l);
+}
+END_TEST
+
+START_TEST(test_name_fails_if_one_of_its_addresses_is_in_use)
+{
+	struct net_listener l, other;
+	struct name n = {}, taken = {};
+
+	add_ip(&taken, loopback(2));
+	ck_assert_int_eq(listen_at(&taken, 0, &other), 0);
+	const int free_fd = first_free_descriptor();
+
+	add_ip(&n, loopback(1));
+	add_ip(&n, loopback(2));
+	add_ip(&n, loopback(3));
+	ck_assert_int_eq(listen_at(&n, other.addr.port, &l), -EADDRINUSE);
+	ck_assert_int_eq(first_free_descriptor(), free_fd);
+	net_listener_close(&other);
+}
+END_TEST
+
 static Suite *
 suite(void)
 {
@@ -240,6 +367,9 @@ suite(void)
 	    t, test_listen_waits_until_the_address_is_free, 0, 2);
 	tcase_add_test(t, test_close_keeps_the_socket_of_a_later_server);
 	tcase_add_test(t, test_port_0_is_replaced_by_the_chosen_port);
+	tcase_add_test(t, test_name_listens_on_all_addresses_up_to_the_limit);
+	tcase_add_test(t, test_repeated_address_and_later_wildcard_are_skipped);
+	tcase_add_test(t, test_name_fails_if_one_of_its_addresses_is_in_use);
 	suite_add_tcase(s, t);
 	return s;
 }
