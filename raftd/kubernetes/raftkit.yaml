@@ -73,6 +73,10 @@ spec:
           volume=/data
           certs=/certs
           id=$(cat "$volume/id" 2>/dev/null || echo $((number + 1)))
+          case $POD_IP in
+          *:*) any='[::]' ;;
+          *) any=0.0.0.0 ;;
+          esac
           first() {
               echo "raftkit-0.raftkit:$1,raftkit-1.raftkit:$1,raftkit-2.raftkit:$1"
           }
@@ -132,10 +136,13 @@ spec:
           { until is_removed; do sleep 5; done; kill ${$}; } &
           [ "$number" != 0 ] || found &
           exec raftd -n "$id" -d "$volume" --join "$(first 7001)" \
-              -p 0.0.0.0:7001 --advertise "$HOSTNAME.raftkit:7001" \
+              -p "$any:7001" --advertise "$HOSTNAME.raftkit:7001" \
               --peer-tls-ca "$certs/peer-ca.pem" \
               --peer-tls-cert "$certs/peer.pem" --peer-tls-key "$certs/peer.pem" \
-              --insecure -c 0.0.0.0:7002 --http 0.0.0.0:7003 --gateway 0.0.0.0:2379
+              --insecure -c "$any:7002" --http "$any:7003" --gateway "$any:2379"
+        env:
+        - name: POD_IP
+          valueFrom: {fieldRef: {fieldPath: status.podIP}}
         ports:
         - {name: peer, containerPort: 7001}
         - {name: client, containerPort: 7002}

@@ -4,15 +4,16 @@
 #	names.py ZONE [ADDRESS]
 #
 # Each line of the file ZONE is "NAME PRIORITY WEIGHT PORT HOST" (SRV record) or
-# "NAME IP" (A record).  The server reads the file again for each query.  It
-# returns NXDOMAIN for unknown names, and ignores queries for names that start
-# with "_mute".
+# "NAME IP" (A or AAAA record).  The server reads the file again for each query.
+# It returns NXDOMAIN for unknown names, and ignores queries for names that
+# start with "_mute".
 
 import socket
 import struct
 import sys
 
 A = 1
+AAAA = 28
 SRV = 33
 
 
@@ -52,8 +53,11 @@ def answer(query, zone):
                 found.append(record(SRV, 60, struct.pack(
                     ">HHH", int(rest[0]), int(rest[1]), int(rest[2])) +
                     pack_name(rest[3])))
-            elif kind == A and len(rest) == 1:
+            elif kind == A and len(rest) == 1 and ":" not in rest[0]:
                 found.append(record(A, 0, socket.inet_aton(rest[0])))
+            elif kind == AAAA and len(rest) == 1 and ":" in rest[0]:
+                found.append(record(
+                    AAAA, 0, socket.inet_pton(socket.AF_INET6, rest[0])))
     flags = 0x8180 if is_known else 0x8183
     return (query[:2] + struct.pack(">HHHHH", flags, 1, len(found), 0, 0) +
             query[12:end + 4] + b"".join(found))

@@ -34,6 +34,7 @@ bridge=10.77.0.1
 ip link set lo up
 ip link add pods type bridge
 ip addr add $bridge/16 dev pods
+ip addr add fd77::1/64 dev pods nodad
 ip link set pods up
 mkdir -p /run/netns
 mount -t tmpfs none /run/netns
@@ -86,7 +87,7 @@ cat >kubelet <<-'END'
 		sleep 1
 	done
 END
-starts=0
+starts=0 has_ipv6=
 start() { # NUMBER
 	starts=$((starts + 1))
 	address=10.77.$((starts / 200 + 1)).$((starts % 200 + 1))
@@ -95,13 +96,18 @@ start() { # NUMBER
 	ip link add "v$starts" type veth peer name eth0 netns $pod
 	ip link set "v$starts" master pods up
 	ip -n $pod addr add $address/16 dev eth0
+	# With IPv6, the pod uses its IPv4 address only to reach the DNS server.
+	if [ -n "$has_ipv6" ]; then
+		address=fd77::1:$starts
+		ip -n $pod addr add $address/64 dev eth0 nodad
+	fi
 	ip -n $pod link set eth0 up
 	ip -n $pod link set lo up
 	grep -v "^raftkit-$1\." zone >zone.new
 	echo "raftkit-$1.$domain $address" >>zone.new
 	put_zone
 	mkdir -p "data$1"
-	HOSTNAME=raftkit-$1 ip netns exec $pod \
+	HOSTNAME=raftkit-$1 POD_IP=$address ip netns exec $pod \
 	    sh kubelet "$(sed "s|=/data|='$T/data$1'|" args)" 2>>"$1.log" &
 	eval "pid$1=$!"
 	child $!
@@ -212,6 +218,7 @@ is "a pod with data does not suggest deleting the claims of others" \
 stop 0
 rm -r data0 data1 0.log
 mv data2 kept
+has_ipv6=yes
 for i in 0 1 2; do start $i; done
 ok "three empty pods wait for a later pod that is down" \
     wait_for 60 grep 'not founding.*data-raftkit-3' 0.log
@@ -233,6 +240,10 @@ start 3
 rm api-is-down
 ok "they found a cluster if the later pod is empty" \
     raftctl -t 60s -s raftkit-0.raftkit:7002 wait healthy || show 0.log
+for url in 7003/readyz 2379/version; do
+	ok "a pod whose name has only IPv6 serves $url" \
+	    wait_for 60 curl -6fs -m 10 -o /dev/null "raftkit-1.raftkit:$url"
+done
 
 for i in 0 1 2 3; do stop $i; done
 rm -r data0 data1 data2 data3 0.log
