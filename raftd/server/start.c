@@ -28,6 +28,7 @@
 #include "raftd/server/children/start_groups.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/conf/setup_hints.h"
+#include "raftd/server/conf/single_server.h"
 #include "raftd/server/conf/start_advice.h"
 #include "raftd/server/host_env.h"
 #include "raftd/server/monitor/group_pages.h"
@@ -317,9 +318,10 @@ open_sockets(struct server *s, struct errtext *et)
 	ret = open_gateways(s, et);
 	if (ret < 0)
 		return ret;
-	ret = s->group_process == NULL
+	ret = s->group_process == NULL && !c->is_single
 		  ? open_listener(c, c->peer, &peer, et)
-		  : net_addr_parse(c->peer, &peer.addr, et);
+		  : net_addr_parse(c->is_single ? conf_own_address(c) : c->peer,
+			&peer.addr, et);
 	if (ret < 0)
 		return start_name_setting(c, "peer", ret, et);
 	return peers_new(s->base, &opt, &peer, &s->peers);
@@ -419,10 +421,18 @@ get_host_options(const struct server *s, struct host_options *o)
 	o->wal_segment_size = segment_size(c);
 	o->id = c->id;
 	memcpy(o->name, c->name, sizeof(o->name));
-	memcpy(o->address, conf_own_address(c), sizeof(o->address));
+	(void)snprintf(
+	    o->address, sizeof(o->address), "%s", conf_own_address(c));
 	for (i = 0; i < c->bootstrap_count; i++)
 		o->bootstrap[i] = c->bootstrap[i];
 	o->bootstrap_count = c->bootstrap_count;
+	if (c->is_single) {
+		o->bootstrap[0].id = c->id;
+		memcpy(o->bootstrap[0].address, o->address, HOST_ADDR_MAX);
+		o->bootstrap_count = 1;
+		/* No cluster exists that `doctor` could warn of. */
+		o->is_bootstrap_managed = true;
+	}
 	memcpy(o->join, c->join, sizeof(o->join));
 	o->join_count = c->join_count;
 	list_client_addresses(s, o);
@@ -498,10 +508,15 @@ open_host(struct server *s, struct errtext *et)
 {
 	struct host_env env = env_get_host_env(s);
 	struct host_options opt;
+	int ret = s->conf->is_single ? 0 : single_unmark(&s->disk, et);
 
 	env.choose_machine = choose_machine;
 	get_host_options(s, &opt);
-	return host_open(&opt, &s->disk, &env, now(), &s->host, et);
+	if (ret == 0)
+		ret = host_open(&opt, &s->disk, &env, now(), &s->host, et);
+	if (ret == 0 && s->conf->is_single)
+		ret = single_check_data(s->host, et);
+	return ret;
 }
 
 static int
@@ -703,7 +718,9 @@ start_server(struct server *s)
 			env_job_done, s, &s->storage);
 	if (ret < 0)
 		return log_start_failed(EXIT_OS, strerror(-ret));
-	ret = disk_real_open(c->dir, true, true, &s->disk, &et);
+	ret = c->is_single ? single_mark(c, &et) : 0;
+	if (ret == 0)
+		ret = disk_real_open(c->dir, true, true, &s->disk, &et);
 	if (ret < 0)
 		return log_start_advice(
 		    EXIT_CREATE, et.text, start_advise_dir(c, ret, advice));
@@ -777,9 +794,13 @@ report_ready(struct server *s)
 		    "cluster to join already has a name\"");
 	log_event(HOST_INFO,
 	    "event=serving id=%llu peer=%s client=%s storage=%s unsafe=%s",
-	    (unsigned long long)c->id, c->peer,
+	    (unsigned long long)c->id, c->is_single ? "none" : c->peer,
 	    log_quote(quoted, sizeof(quoted), list), mode[c->storage],
 	    c->host.no_fsync ? "no-fsync" : "none");
+	if (c->is_single && !s->is_restart) {
+		list[strcspn(list, ",")] = '\0';
+		single_print_welcome(list, stdout);
+	}
 	if (c->ready_fd != UINT64_MAX && !s->is_restart &&
 	    notify_ready_fd((int)c->ready_fd) < 0)
 		log_event(HOST_WARN, "event=ready.failed");

@@ -7,6 +7,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "raftd/host/base/no_address.h"
+
 #define ULL(n) ((unsigned long long)(n))
 
 /* ---- lookup ------------------------------------------------------------ */
@@ -133,6 +135,10 @@ target_add(
 {
 	int at;
 
+	if (strcmp(e->address[0], HOST_NO_ADDRESS) == 0)
+		return wire_fail(err, WIRE_CONDITION, WIRE_REASON_NONE,
+		    "a single server has no peer address: restart it with -n "
+		    "and -p, see raftkit-setup(7)");
 	if (config_was_removed(e, c->id))
 		return wire_fail(err, WIRE_CONDITION, WIRE_REASON_NONE,
 		    "ID %llu belonged to a removed member: use a new ID",

@@ -277,6 +277,7 @@ clear_server_settings(struct conf *c)
 	c->http[0] = c->gateway[0] = c->kafka[0] = '\0';
 	c->kafka_listener_count = 0;
 	c->cluster[0] = c->advertise[0] = '\0';
+	c->is_single = false;
 	c->ready_fd = UINT64_MAX;
 	(void)unsetenv("NOTIFY_SOCKET");
 }

@@ -15,12 +15,14 @@
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/core/raft.h"
 #include "raftd/fsm/fsm.h"
+#include "raftd/host/base/no_address.h"
 #include "raftd/server/conf/dependent_limits.h"
 #include "raftd/server/os/net.h"
 #include "raftwal/log/wal.h"
 
 /* Longest path of a Unix socket, without the NUL. */
 #define SOCKET_PATH_MAX (sizeof(((struct sockaddr_un *)0)->sun_path) - 1)
+#define SOCKET_DIR_MAX (SOCKET_PATH_MAX - strlen("/raftd.sock"))
 
 #define KB 1024ull
 #define MB (1024 * KB)
@@ -64,7 +66,8 @@ static const char *const words_reads[] = {
 
 const struct conf_setting conf_settings[] = {
     {"id", 'n', "RAFT_ID", CONF_NUMBER, AT(id), .min = 1, .max = INT64_MAX,
-	.argument = "ID", .help = "numeric ID of this server (required)"},
+	.argument = "ID",
+	.help = "numeric ID of this server; required in a cluster"},
     {"dir", 'd', "RAFT_DIR", CONF_TEXT, TEXT(dir), .argument = "DIR",
 	.help = "data directory; created if missing (required)"},
     {"peer", 'p', "RAFT_PEER", CONF_ADDRESS, TEXT(peer), .argument = "ADDR",
@@ -351,6 +354,8 @@ conf_tls(const struct conf *c, struct tls_files *client, struct tls_files *peer)
 const char *
 conf_own_address(const struct conf *c)
 {
+	if (c->is_single)
+		return HOST_NO_ADDRESS;
 	if (c->advertise[0] != '\0')
 		return c->advertise;
 	for (unsigned i = 0; i < c->bootstrap_count; i++)
@@ -580,7 +585,7 @@ check_addresses(const struct conf *c, struct errtext *et)
 {
 	unsigned i;
 
-	if (check_address(c, c->peer, &c->peer_tls, et) < 0)
+	if (!c->is_single && check_address(c, c->peer, &c->peer_tls, et) < 0)
 		return -EINVAL;
 	if (c->advertise[0] != '\0' &&
 	    (check_address(c, c->advertise, &c->peer_tls, et) < 0 ||
@@ -622,17 +627,31 @@ check_addresses(const struct conf *c, struct errtext *et)
 	return 0;
 }
 
-static int
-complete_settings(struct conf *c, struct errtext *et)
+/* Return the first setting that suggests a cluster, or NULL. */
+static const char *
+find_cluster_setting(const struct conf *c)
 {
-	char cwd[HOST_ADDR_MAX];
-	unsigned i;
-	int n;
+	/* An incomplete file may be all that a member has. */
+	static const char *const names[] = {"config", "id", "peer", "advertise",
+	    "join", "bootstrap", "bootstrap-managed", "cluster", "level-max",
+	    "peer-tls-ca", "peer-tls-cert", "peer-tls-key", "peer-backlog",
+	    "heartbeat", "election", "priority", "keep-slow-leader",
+	    "lease-drift", "follower-reads", "min-insync", "in-sync-entries",
+	    "in-sync-bytes", "in-sync-time", "rebuild-after", "inflight",
+	    "append-entries", "snapshot-rate", "unsafe-early-vote",
+	    "unsafe-no-joint"};
 
-	if (c->id == 0)
-		return errtext(et, -EINVAL, "no server ID: set -n ID");
-	if (c->dir[0] == '\0')
-		return errtext(et, -EINVAL, "no data directory: set -d DIR");
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (conf_is_set(c, names[i]))
+			return names[i];
+	return NULL;
+}
+
+static int
+complete_member(struct conf *c, struct errtext *et)
+{
+	unsigned i;
+
 	for (i = 0; i < c->bootstrap_count; i++)
 		if (c->bootstrap[i].id == c->id)
 			break;
@@ -647,30 +666,71 @@ complete_settings(struct conf *c, struct errtext *et)
 		    "existing cluster: set only one of them");
 	if (c->peer[0] == '\0' && c->bootstrap_count == 0)
 		return errtext(et, -EINVAL,
-		    "no address to listen on for other servers: set -p ADDR");
+		    "no address to listen on for other servers: set -p ADDR%s",
+		    c->id == 1 && c->join_count == 0 && c->file[0] == '\0'
+			? ", or omit the ID for a single server"
+			: "");
 	if (c->peer[0] == '\0')
 		memcpy(c->peer, c->bootstrap[i].address, sizeof(c->peer));
+	return 0;
+}
+
+/* Return true if the default client address is valid, and not misread. */
+static bool
+is_socket_usable(const struct conf *c, int len)
+{
+	/* Clients read a comma as the end of the address. */
+	return len >= 0 && (size_t)len <= strlen("unix:") + SOCKET_PATH_MAX &&
+	       !(c->is_single && strchr(c->client[0], ',') != NULL);
+}
+
+static int
+set_default_client(struct conf *c, struct errtext *et)
+{
+	char cwd[HOST_ADDR_MAX];
+	int len = -1;
+
+	/* Other programs receive this address, so make the path absolute.  If
+	 * the absolute path is unusable for a socket, use the relative path. */
+	if (c->dir[0] != '/' && getcwd(cwd, sizeof(cwd)) != NULL)
+		len = snprintf(c->client[0], sizeof(c->client[0]),
+		    "unix:%s/%s/raftd.sock", cwd, c->dir);
+	if (!is_socket_usable(c, len))
+		len = snprintf(c->client[0], sizeof(c->client[0]),
+		    "unix:%s/raftd.sock", c->dir);
+	if (!is_socket_usable(c, len))
+		return errtext(et, -EINVAL,
+		    "the path '%.60s%s' %s for the default client socket: set "
+		    "-c ADDR, or use another path of up to %zu bytes",
+		    c->dir, strlen(c->dir) > 60 ? "..." : "",
+		    strlen(c->dir) > SOCKET_DIR_MAX ? "is too long"
+						    : "must have no comma",
+		    SOCKET_DIR_MAX);
+	c->client_count = 1;
+	return 0;
+}
+
+static int
+complete_settings(struct conf *c, struct errtext *et)
+{
+	const char *of_cluster = find_cluster_setting(c);
+
+	if (c->dir[0] == '\0')
+		return errtext(et, -EINVAL, "no data directory: set -d DIR");
+	c->is_single = of_cluster == NULL;
+	if (c->is_single)
+		c->id = 1;
+	else if (c->id == 0)
+		return errtext(et, -EINVAL,
+		    "no server ID: set -n ID, because the setting '%s' "
+		    "suggests a cluster",
+		    of_cluster);
+	else if (complete_member(c, et) < 0)
+		return -EINVAL;
 	if (c->name[0] == '\0')
 		(void)snprintf(c->name, sizeof(c->name), "%llu",
 		    (unsigned long long)c->id);
-	if (c->client_count > 0)
-		return 0;
-	/* Other programs receive this address, so make the path absolute.  If
-	 * the absolute path is too long for a socket, use the relative path. */
-	n = -1;
-	if (c->dir[0] != '/' && getcwd(cwd, sizeof(cwd)) != NULL)
-		n = snprintf(c->client[0], sizeof(c->client[0]),
-		    "unix:%s/%s/raftd.sock", cwd, c->dir);
-	if (n < 0 || (size_t)n > SOCKET_PATH_MAX + strlen("unix:"))
-		n = snprintf(c->client[0], sizeof(c->client[0]),
-		    "unix:%s/raftd.sock", c->dir);
-	if (n < 0 || (size_t)n >= sizeof(c->client[0]))
-		return errtext(et, -EINVAL,
-		    "the path '%s' is too long for the default client socket: "
-		    "set -c ADDR",
-		    c->dir);
-	c->client_count = 1;
-	return 0;
+	return c->client_count > 0 ? 0 : set_default_client(c, et);
 }
 
 int

@@ -119,6 +119,7 @@ struct conf {
 	uint64_t ready_fd; /* UINT64_MAX: not set */
 	uint64_t group;	   /* group to serve; 0: the first group */
 	bool insecure, insecure_http;
+	bool is_single; /* see single_server.h; `peer` then is empty */
 
 	bool check, print, help, version;  /* can be set only by options */
 	uint8_t source[CONF_SETTINGS_MAX]; /* enum conf_source */

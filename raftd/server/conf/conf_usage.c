@@ -8,7 +8,8 @@
 #include "raftd/server/conf/conf.h"
 
 #define SYNOPSIS                                                     \
-	"usage: raftd -n ID -d DIR [-p ADDR] [-c ADDR] [OPTIONS]\n"  \
+	"usage: raftd -d DIR [-c ADDR] [OPTIONS]\n"                  \
+	"       raftd -n ID -d DIR [-p ADDR] [-c ADDR] [OPTIONS]\n"  \
 	"             [--bootstrap ID=ADDR,... | --join ADDR,...]\n" \
 	"       raftd -f FILE [OPTIONS]\n"
 

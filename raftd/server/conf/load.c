@@ -18,6 +18,7 @@
 #include "raftd/server/conf/conf_usage.h"
 #include "raftd/server/conf/dependent_limits.h"
 #include "raftd/server/conf/parse_values.h"
+#include "raftd/server/conf/single_server.h"
 
 static int
 check_tls_files(const struct tls_files *files, struct errtext *et)
@@ -136,7 +137,8 @@ conf_load(struct conf *c, int argc, char **argv)
 		return EXIT_OK;
 	}
 	c->check |= c->print;
-	if (read_sources(c, NULL, &et) < 0) {
+	if (read_sources(c, NULL, &et) < 0 ||
+	    single_check_directory(c, &et) < 0) {
 		(void)fprintf(stderr, "raftd: %s\n", et.text);
 		return EXIT_CONFIG;
 	}

@@ -470,11 +470,12 @@ END_TEST
 START_TEST(test_missing_required_setting_is_reported)
 {
 	ck_assert_int_eq(conf_validate(&conf, &et), -EINVAL);
-	ck_assert_ptr_nonnull(strstr(et.text, "-n ID"));
-	(void)conf_set(&conf, "id", "2", CONF_FLAG, &et);
-	ck_assert_int_eq(conf_validate(&conf, &et), -EINVAL);
 	ck_assert_ptr_nonnull(strstr(et.text, "-d DIR"));
 	(void)conf_set(&conf, "dir", "/d", CONF_FLAG, &et);
+	(void)conf_set(&conf, "cluster", "c", CONF_FLAG, &et);
+	ck_assert_int_eq(conf_validate(&conf, &et), -EINVAL);
+	ck_assert_ptr_nonnull(strstr(et.text, "-n ID"));
+	(void)conf_set(&conf, "id", "2", CONF_FLAG, &et);
 	ck_assert_int_eq(conf_validate(&conf, &et), -EINVAL);
 	ck_assert_ptr_nonnull(strstr(et.text, "-p ADDR"));
 	/* The option bootstrap contains the address of this server. */
