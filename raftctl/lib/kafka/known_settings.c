@@ -95,7 +95,7 @@ is_replica(const char *s)
 /* ---- the table ----------------------------------------------------------- */
 
 /*
- * These are the settings of Kafka 4.3, and a few of other releases.  A program
+ * These are the settings of Kafka 4.4, and a few of other releases.  A program
  * that meets a refusal falls back to a topic with the defaults.  Each valid
  * value is therefore accepted, unless it is a guarantee that we do not give.
  *
@@ -134,7 +134,9 @@ is_replica(const char *s)
  *	local.retention.ms		decides how long they can be read
  *	remote.storage.enable, remote.log.copy.disable
  *	remote.log.delete.on.disable
- *	remote.copy.lag.bytes, remote.copy.lag.ms	added after Kafka 4.3
+ *	remote.copy.lag.bytes, remote.copy.lag.ms
+ *	max.decompressed.message.bytes	protects the heap of Kafka's brokers
+ *	errors.deadletterqueue.group.enable	only for share groups
  *	message.downconversion.enable, message.format.version	unused in 4
  */
 
@@ -176,6 +178,8 @@ const struct known_setting known_settings[] = {
     INT("compression.zstd.level", -131072, 22, .nominal = "3"),
     LONG("delete.retention.ms", 0, .usual = "86400000",
 	.default_name = "log.cleaner.delete.retention.ms"),
+    TEXT("errors.deadletterqueue.group.enable", SETTING_BOOLEAN, is_boolean,
+	"true or false", .is_hidden = true),
     LONG("file.delete.delay.ms", 0, .nominal = "60000"),
     LONG("flush.messages", 1, .nominal = SETTING_UNLIMITED),
     LONG("flush.ms", 0, .nominal = SETTING_UNLIMITED),
@@ -186,6 +190,7 @@ const struct known_setting known_settings[] = {
     LONG("local.retention.bytes", -2, .nominal = "-2"),
     LONG("local.retention.ms", -2, .nominal = "-2"),
     LONG("max.compaction.lag.ms", 1, .usual = SETTING_UNLIMITED),
+    INT("max.decompressed.message.bytes", 1, 2147483639, .is_hidden = true),
     INT("max.message.bytes", 0, 2147483647,
 	.default_name = "message.max.bytes"),
     BOOLEAN("message.downconversion.enable", "true"),

@@ -24,6 +24,7 @@ brokers_put(struct request *r, bool has_racks, bool has_fences)
 	for (unsigned i = 0; i < c->brokers; i++) {
 		const struct broker_address *a =
 		    listeners_address(r, &c->broker[i]);
+		const char *zone = c->broker[i].zone;
 
 		if (!listeners_include(r, &c->broker[i]))
 			continue;
@@ -31,7 +32,8 @@ brokers_put(struct request *r, bool has_racks, bool has_fences)
 		field_put_str(r, &r->out, a->host);
 		kt_put_i32(&r->out, a->port);
 		if (has_racks)
-			field_put_str(r, &r->out, NULL);
+			field_put_str(
+			    r, &r->out, zone[0] != '\0' ? zone : NULL);
 		if (has_fences)
 			kt_put_i8(&r->out, 0);
 		field_put_end(r, &r->out);

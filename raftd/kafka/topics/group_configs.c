@@ -125,7 +125,8 @@ read_changes(struct request *r, struct part *p, bool is_incremental,
 	r->reader = kt_reader(mp_span(p->records.data, p->records.len));
 	for (int32_t n = field_count(r, 2 + 2); n > 0 && p->error == KAFKA_NONE;
 	     n--) {
-		const enum group_setting which = find_setting(field_name(r));
+		const struct mp_span name = field_name(r);
+		const enum group_setting which = find_setting(name);
 		const int operation =
 		    is_incremental ? kt_i8(&r->reader) : SETTING_SET;
 		const struct mp_span value = field_text(r);
@@ -138,9 +139,10 @@ read_changes(struct request *r, struct part *p, bool is_incremental,
 			    "the value of a setting is null");
 		else if (which == GROUP_SETTINGS)
 			topics_set_error(p, KAFKA_INVALID_CONFIG,
-			    "a group has only the settings "
-			    "consumer.session.timeout.ms and "
-			    "consumer.heartbeat.interval.ms");
+			    configs_name_refusal(r, name,
+				"a group has only the settings "
+				"consumer.session.timeout.ms and "
+				"consumer.heartbeat.interval.ms"));
 		else if (is_seen[which])
 			topics_set_error(p, KAFKA_INVALID_REQUEST,
 			    "a setting is listed twice");

@@ -151,14 +151,17 @@ put_topic(struct request *r, struct mp_span name, enum kafka_error error,
 	put_partitions(r, layout);
 }
 
-/* Write the error for a UUID, without the name of its topic. */
+/*
+ * Write the error for a UUID, without the name of its topic.  After a null
+ * name, Java's consumer throws an exception and never asks for metadata again.
+ */
 static void
 put_refused_uuid(struct request *r, const uint8_t *uuid, enum kafka_error error)
 {
 	struct metadata *m = r->state;
 
 	kt_put_i16(&m->topics, (int16_t)error);
-	field_put_str(r, &m->topics, NULL);
+	field_put_str(r, &m->topics, r->queue->is_java ? "" : NULL);
 	mp_put_raw(&m->topics, uuid, KT_UUID_LEN);
 	put_partitions(r, NULL);
 }

@@ -11,7 +11,8 @@
 #include "raftd/kafka/topics/batch_limit.h"
 #include "raftd/kafka/topics/kafka_topics.h"
 
-#define CHANGES_MAX 256 /* per topic; Kafka has far fewer settings */
+#define CHANGES_MAX 256	   /* per topic; Kafka has far fewer settings */
+#define QUOTED_LEN_MAX 100 /* of a name in a message */
 
 /* Return a majority, but no more replicas than Metadata lists for the topic. */
 static unsigned
@@ -88,6 +89,22 @@ configs_list_defaults(const struct kafka *k, config_cb *put, void *ctx)
 }
 
 const char *
+configs_name_refusal(struct request *r, struct mp_span name, const char *why)
+{
+	size_t len = name.len < QUOTED_LEN_MAX ? name.len : QUOTED_LEN_MAX;
+	char text[QUOTED_LEN_MAX + 200];
+	struct mp_span copy;
+
+	/* Do not split a character of UTF-8. */
+	while (len > 0 && len < name.len && (name.p[len] & 0xc0) == 0x80)
+		len--;
+	(void)snprintf(text, sizeof(text), "cannot set '%.*s': %s", (int)len,
+	    len > 0 ? (const char *)name.p : "", why);
+	copy = request_copy(r, mp_span(text, strlen(text) + 1));
+	return copy.p != NULL ? (const char *)copy.p : why;
+}
+
+const char *
 configs_read_changes(struct request *r, bool is_incremental,
     config_apply *apply, struct settings_cluster c, struct settings_draft *d)
 {
@@ -104,8 +121,11 @@ configs_read_changes(struct request *r, bool is_incremental,
 		/* Each change takes time in proportion to all settings. */
 		if (why == NULL && n > CHANGES_MAX)
 			why = "too many settings for one topic";
-		if (why == NULL && apply != NULL)
-			why = apply(c, d, operation, name, value);
+		if (why != NULL || apply == NULL)
+			continue;
+		why = apply(c, d, operation, name, value);
+		if (why != NULL && known_setting_find(name) == NULL)
+			why = configs_name_refusal(r, name, why);
 	}
 	return why;
 }

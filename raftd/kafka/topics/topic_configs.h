@@ -7,7 +7,13 @@
 #include "raftctl/lib/kafka/topic_settings.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 
-enum config_resource { OF_TOPIC = 2, OF_SERVER = 4, OF_GROUP = 32 };
+enum config_resource {
+	OF_TOPIC = 2,
+	OF_SERVER = 4,
+	OF_LOGGER = 8,
+	OF_METRICS = 16,
+	OF_GROUP = 32
+};
 enum config_source {
 	SOURCE_TOPIC = 1,
 	SOURCE_CLUSTER = 3,
@@ -36,6 +42,9 @@ void configs_list(const struct kafka *, const struct partition_record *,
     config_cb *put, void *ctx);
 /* Like configs_list(), for the cluster's defaults. */
 void configs_list_defaults(const struct kafka *, config_cb *put, void *ctx);
+/* Return `why` with the name of the setting.  The request owns the text. */
+const char *configs_name_refusal(
+    struct request *, struct mp_span name, const char *why);
 /*
  * Read a list of changes, and apply them to the draft.  Return NULL, or the
  * reason why they are refused.  Without `apply`, only skip the list.
