@@ -52,10 +52,13 @@ extern const struct api_handler describe_cluster_handler;
 extern const struct api_handler describe_acls_handler;
 extern const struct api_handler create_acls_handler;
 extern const struct api_handler delete_acls_handler;
+extern const struct api_handler describe_quotas_handler;
 
 /* login/ */
 extern const struct api_handler sasl_authenticate_handler;
 extern const struct api_handler sasl_handshake_handler;
+extern const struct api_handler describe_credentials_handler;
+extern const struct api_handler alter_credentials_handler;
 
 /* records/ */
 extern const struct api_handler delete_records_handler;
@@ -75,6 +78,9 @@ extern const struct api_handler delete_topics_handler;
 extern const struct api_handler metadata_handler;
 extern const struct api_handler alter_reassignments_handler;
 extern const struct api_handler list_reassignments_handler;
+extern const struct api_handler alter_log_dirs_handler;
+extern const struct api_handler elect_leaders_handler;
+extern const struct api_handler list_config_resources_handler;
 
 /* transactions/ */
 extern const struct api_handler init_producer_id_handler;
@@ -291,6 +297,13 @@ const struct api api_table[] = {
 	.compact_from = 2,
 	.changes = true,
 	.handler = &alter_configs_handler},
+    {.name = "AlterReplicaLogDirs",
+	.needs = NEEDS_WHOLE_TOPIC,
+	.key = 34,
+	.version_max = 2,
+	.compact_from = 2,
+	.changes = true,
+	.handler = &alter_log_dirs_handler},
     {.name = "DescribeLogDirs",
 	.needs = NEEDS_READ_ANY,
 	.key = 35,
@@ -320,6 +333,13 @@ const struct api api_table[] = {
 	.changes = true,
 	.allows_empty_group = true,
 	.handler = &delete_groups_handler},
+    {.name = "ElectLeaders",
+	.needs = NEEDS_WHOLE_TOPIC,
+	.key = 43,
+	.version_max = 2,
+	.compact_from = 2,
+	.changes = true,
+	.handler = &elect_leaders_handler},
     {.name = "IncrementalAlterConfigs",
 	.needs = NEEDS_WHOLE_TOPIC | NEEDS_WRITE_GROUP,
 	.key = 44,
@@ -347,6 +367,25 @@ const struct api api_table[] = {
 	.changes = true,
 	.names_group = true,
 	.handler = &offset_delete_handler},
+    {.name = "DescribeClientQuotas",
+	.needs = NEEDS_READ_ANY,
+	.key = 48,
+	.version_max = 1,
+	.compact_from = 1,
+	.handler = &describe_quotas_handler},
+    {.name = "DescribeUserScramCredentials",
+	.needs = NEEDS_ADMIN,
+	.key = 50,
+	.version_max = 0,
+	.compact_from = COMPACT_ALWAYS,
+	.handler = &describe_credentials_handler},
+    {.name = "AlterUserScramCredentials",
+	.needs = NEEDS_ADMIN,
+	.key = 51,
+	.version_max = 0,
+	.compact_from = COMPACT_ALWAYS,
+	.changes = true,
+	.handler = &alter_credentials_handler},
     {.name = "DescribeCluster",
 	.needs = NEEDS_NOTHING,
 	.key = 60,
@@ -385,6 +424,12 @@ const struct api api_table[] = {
 	.compact_from = COMPACT_ALWAYS,
 	.allows_empty_group = true,
 	.handler = &consumer_group_describe_handler},
+    {.name = "ListConfigResources",
+	.needs = NEEDS_READ_ANY | NEEDS_READ_TOPIC | NEEDS_READ_GROUP,
+	.key = 74,
+	.version_max = 1,
+	.compact_from = COMPACT_ALWAYS,
+	.handler = &list_config_resources_handler},
     {.name = NULL},
 };
 

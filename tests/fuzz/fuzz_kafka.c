@@ -19,6 +19,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "raftctl/lib/wire/feature_level.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/os/os_process.h"
 #include "raftd/kafka/coordinator/coordinator.h"
@@ -110,7 +111,8 @@ static void
 put_records(struct mp_buf *b)
 {
 	mp_put_str(b, "records");
-	mp_put_array(b, 2);
+	mp_put_array(b, 3);
+	put_record(b, REGISTRY_CONSUMERS "t", "");
 	put_record(b, "raftkit/groups/2", "s 1 streams 1=h:1");
 	put_record(b, "raftkit/topics/t", PLACE);
 }
@@ -172,19 +174,62 @@ put_survey(struct mp_buf *b, const struct frame *f)
 	return true;
 }
 
+/* Write the reply with the table of users, which has only the user u. */
+static void
+put_users(struct mp_buf *b)
+{
+	struct mp_buf table;
+
+	mp_buf_init(&table);
+	auth_table_write(&kafka.users.table,
+	    &(struct auth_change){.has_add = false}, &table);
+	mp_put_map(b, 2);
+	mp_put_kv_u64(b, "rev", 9);
+	mp_put_str(b, "record");
+	mp_put_map(b, 2);
+	mp_put_kv_u64(b, "mod_rev", 9);
+	mp_put_kv_bin(b, "value", table.data, table.len);
+	mp_buf_release(&table);
+}
+
+/* Check that a new table of users is valid.  An invalid one is enabled. */
+static void
+check_users(struct mp_span params)
+{
+	struct mp_cur c = mp_cur_span(params);
+	struct auth_table t;
+	struct mp_span value;
+	uint32_t count;
+
+	assert(
+	    mp_read_array(&c, &count) == 0 && mp_read_bytes(&c, &value) == 0);
+	assert(auth_table_read(&t, value) == 0 && !t.is_enabled);
+	for (size_t i = 0; i < t.count; i++)
+		assert(scram_iterations(SCRAM_SHA_256, &t.row[i]) != 0 ||
+		       scram_iterations(SCRAM_SHA_512, &t.row[i]) != 0);
+	auth_table_release(&t);
+}
+
 static void
 put_reply(struct mp_buf *b, const struct frame *f)
 {
 	frame_put_ok(b, f->msgid);
 	if (put_survey(b, f))
 		return;
+	if (mp_span_eq(f->method, USERS_GET)) {
+		put_users(b);
+		return;
+	}
+	if (mp_span_eq(f->method, USERS_PUT))
+		check_users(f->params);
 	/* Topics and transactional IDs that begin with n do not exist. */
 	if (gets_key(f, OWN_KEYS_TOPICS "n") ||
 	    gets_key(f, TRANSACTION_RECORDS "n")) {
 		mp_put_nil(b);
 		return;
 	}
-	mp_put_map(b, 19);
+	mp_put_map(b, 20);
+	mp_put_kv_u64(b, "level", FSM_LEVEL_LAST);
 	mp_put_kv_u64(b, "leader", 1);
 	mp_put_kv_u64(b, "create_rev", 9);
 	mp_put_str(b, "events");

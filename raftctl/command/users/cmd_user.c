@@ -47,16 +47,6 @@ sets_password(const struct user_args *a)
 	return a->verb == USER_ADD || a->verb == USER_PASSWD;
 }
 
-/* Return true if a rule of raftd.access(5) can name the user. */
-static bool
-is_valid_name(const char *name)
-{
-	for (const char *p = name; *p != '\0'; p++)
-		if ((unsigned char)*p <= ' ' || *p == '\x7f')
-			return false;
-	return name[0] != '\0' && strlen(name) <= AUTH_LOGIN_NAME_MAX;
-}
-
 static int
 check_user_args(
     struct cli *cli, struct user_args *a, const char *verb, int operands)
@@ -79,7 +69,8 @@ check_user_args(
 	if (a->file != NULL && !sets_password(a))
 		return cli_usage(
 		    cli, "--password-file is only for add and passwd");
-	if (a->verb == USER_ADD && !is_valid_name(a->name))
+	if (a->verb == USER_ADD &&
+	    !auth_is_login_name(mp_span(a->name, strlen(a->name))))
 		return cli_usage(cli,
 		    "invalid name: use 1 to %d bytes, without blanks or "
 		    "control characters",
@@ -344,7 +335,7 @@ list_users(struct cli *cli, const struct auth_table *t)
 		(void)json_object_set_new(
 		    o, "password", json_boolean(r->key.len > 0));
 		(void)json_object_set_new(
-		    o, "scram", json_boolean(r->end.len == SCRAM_SECRETS_LEN));
+		    o, "scram", json_boolean(r->end.len > 0));
 		output_record(&out, o);
 	}
 	output_end(&out);

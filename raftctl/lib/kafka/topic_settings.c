@@ -10,6 +10,7 @@
 
 #define NUMBER_MAX 24 /* length of a number or a policy, with its NUL */
 #define FACTOR "replication.factor"
+#define REASSIGNED "reassigned"
 #define INHERITED "inherited"
 #define FOLLOWS "follows"
 #define HELD "held"
@@ -63,7 +64,7 @@ static const char *
 given_name(size_t i)
 {
 	static const char *const field[] = {
-	    FACTOR, INHERITED, FORMER_LEN, FOLLOWS, HELD};
+	    FACTOR, INHERITED, FORMER_LEN, FOLLOWS, HELD, REASSIGNED};
 	const size_t count = sizeof(field) / sizeof(field[0]);
 
 	return i < count ? field[i] : known_settings[i - count].name;
@@ -340,6 +341,12 @@ settings_factor(const struct topic_settings *s)
 }
 
 bool
+settings_is_reassigned(const struct topic_settings *s, uint32_t digest)
+{
+	return given_limit(s, REASSIGNED) == digest;
+}
+
+bool
 settings_show_kafka(const struct partition_record *r)
 {
 	return r->groups > 1 || r->settings.follows_all ||
@@ -457,6 +464,17 @@ settings_set_factor(struct settings_draft *d, unsigned factor)
 	(void)snprintf(number, sizeof(number), "%u", factor);
 	return replace_given(d, FACTOR, factor != 0 ? number : NULL) ? NULL
 								     : too_long;
+}
+
+const char *
+settings_reassign(struct settings_draft *d, unsigned factor, uint32_t digest)
+{
+	char number[NUMBER_MAX];
+
+	(void)snprintf(number, sizeof(number), "%" PRIu32, digest);
+	return replace_given(d, REASSIGNED, number)
+		   ? settings_set_factor(d, factor)
+		   : too_long;
 }
 
 static const char *

@@ -8,6 +8,7 @@
  *
  * `given` also has the replication factor of the topic, unless the record is
  * from an early release.  It is not a setting, so no operation changes it.
+ * The field `reassigned` identifies the last request that has changed it.
  *
  * The cluster can have defaults (DEFAULTS_KEY).  A topic stores a copy of each
  * default that applies to it, like a value of its own.  The field `inherited`
@@ -72,6 +73,11 @@ void settings_begin_stream(
 void settings_set_age(struct settings_draft *, uint64_t retention_ms);
 /* Change the replication factor.  Return NULL, or the reason for a refusal. */
 const char *settings_set_factor(struct settings_draft *, unsigned factor);
+/* Do the same, and store the digest of the reassignment that asks for it. */
+const char *settings_reassign(
+    struct settings_draft *, unsigned factor, uint32_t digest);
+/* Return true if the reassignment with this digest has set the factor. */
+bool settings_is_reassigned(const struct topic_settings *, uint32_t digest);
 /*
  * Apply one operation to the settings.  Return NULL, or the reason why the
  * operation is refused.  The draft must then be discarded.

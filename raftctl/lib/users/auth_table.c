@@ -65,6 +65,15 @@ auth_next(const struct auth_table *t, struct auth_row pattern,
 	return match_at(t, (size_t)(last - t->row) + 1, &pattern);
 }
 
+bool
+auth_is_login_name(struct mp_span name)
+{
+	for (size_t i = 0; i < name.len; i++)
+		if (name.p[i] <= ' ' || name.p[i] == '\x7f')
+			return false;
+	return name.len > 0 && name.len <= AUTH_LOGIN_NAME_MAX;
+}
+
 const struct auth_row *
 auth_user(const struct auth_table *t, struct mp_span name)
 {

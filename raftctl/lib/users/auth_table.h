@@ -119,6 +119,8 @@ const struct auth_row *auth_first(const struct auth_table *, struct auth_row);
 const struct auth_row *auth_next(
     const struct auth_table *, struct auth_row, const struct auth_row *last);
 
+/* Return true if a rule of raftd.access(5) can name this user. */
+bool auth_is_login_name(struct mp_span);
 /* Return the row of a user, or NULL. */
 const struct auth_row *auth_user(const struct auth_table *, struct mp_span);
 bool auth_has_role(

@@ -50,34 +50,104 @@ hash_key(enum scram_hash h, const uint8_t *key, uint8_t *out)
 		   NULL) == 1;
 }
 
-/* RFC 5802, 3.  Like Kafka, do not normalize the password. */
+size_t
+scram_key_len(enum scram_hash h)
+{
+	return hashes[h].len;
+}
+
+/* Write StoredKey and ServerKey (RFC 5802, 3). */
+static bool
+derive_keys(enum scram_hash h, const uint8_t *salted, uint8_t *keys)
+{
+	uint8_t client[SCRAM_KEY_MAX];
+	const bool is_done =
+	    sign(h, salted, mp_span("Client Key", 10), client) &&
+	    hash_key(h, client, keys) &&
+	    sign(h, salted, mp_span("Server Key", 10), keys + hashes[h].len);
+
+	explicit_bzero(client, sizeof(client));
+	return is_done;
+}
+
+/* Like Kafka, do not normalize the password. */
 size_t
 scram_derive_keys(enum scram_hash h, struct mp_span password,
     const struct scram_salt *salt, uint8_t *keys)
 {
 	const size_t len = hashes[h].len;
-	uint8_t salted[SCRAM_KEY_MAX], client[SCRAM_KEY_MAX];
+	uint8_t salted[SCRAM_KEY_MAX];
 	const bool is_done =
 	    PKCS5_PBKDF2_HMAC((const char *)password.p, (int)password.len,
-		salt->bytes, SCRAM_SALT_LEN, (int)salt->iterations,
+		salt->bytes, (int)salt->len, (int)salt->iterations,
 		hashes[h].digest(), (int)len, salted) == 1 &&
-	    sign(h, salted, mp_span("Client Key", 10), client) &&
-	    hash_key(h, client, keys) &&
-	    sign(h, salted, mp_span("Server Key", 10), keys + len);
+	    derive_keys(h, salted, keys);
 
 	explicit_bzero(salted, sizeof(salted));
-	explicit_bzero(client, sizeof(client));
 	return is_done ? len : 0;
+}
+
+static uint32_t
+read_iterations(const uint8_t head[HEAD_LEN])
+{
+	uint32_t iterations;
+
+	memcpy(&iterations, head, sizeof(iterations));
+	return be32toh(iterations);
+}
+
+/* The secrets for one mechanism.  Without them, all fields are zero. */
+struct mechanism {
+	struct mp_span salt; /* p is NULL if the seed determines it */
+	struct mp_span keys;
+	uint64_t iterations;
+};
+
+static struct mechanism
+read_mechanism(enum scram_hash h, struct mp_span secrets)
+{
+	const struct mechanism none = {.iterations = 0};
+	struct mechanism m = none;
+	struct mp_cur c;
+
+	if (secrets.len == 0)
+		return none;
+	if (secrets.len == SCRAM_SECRETS_LEN)
+		return (struct mechanism){
+		    .keys = {secrets.p + hashes[h].keys_at, 2 * hashes[h].len},
+		    .iterations = read_iterations(secrets.p)};
+	c = mp_cur_span(secrets);
+	for (enum scram_hash at = SCRAM_SHA_256; at <= h; at++)
+		if (mp_read_u64(&c, &m.iterations) < 0 ||
+		    mp_read_bytes(&c, &m.salt) < 0 ||
+		    mp_read_bytes(&c, &m.keys) < 0)
+			return none;
+	return m.keys.len == 2 * hashes[h].len &&
+		       m.salt.len <= SCRAM_SALT_MAX && m.iterations <= INT32_MAX
+		   ? m
+		   : none;
+}
+
+static struct mechanism
+mechanism_of(enum scram_hash h, const struct auth_row *user)
+{
+	return read_mechanism(h, user != NULL ? user->end : mp_span(NULL, 0));
+}
+
+uint32_t
+scram_iterations(enum scram_hash h, const struct auth_row *user)
+{
+	return (uint32_t)mechanism_of(h, user).iterations;
 }
 
 bool
 scram_verify(enum scram_hash h, struct mp_span secrets, struct mp_span message,
     struct mp_span proof, uint8_t signature[SCRAM_KEY_MAX])
 {
-	static const uint8_t none[SCRAM_SECRETS_LEN];
-	const bool has_secrets = secrets.len == SCRAM_SECRETS_LEN;
-	const uint8_t *keys =
-	    (has_secrets ? secrets.p : none) + hashes[h].keys_at;
+	static const uint8_t none[2 * SCRAM_KEY_MAX];
+	const struct mechanism m = read_mechanism(h, secrets);
+	const bool has_secrets = m.keys.len > 0;
+	const uint8_t *keys = has_secrets ? m.keys.p : none;
 	const size_t len = hashes[h].len;
 	uint8_t client[SCRAM_KEY_MAX], stored[SCRAM_KEY_MAX];
 	bool is_right;
@@ -123,15 +193,6 @@ find_head(const struct auth_table *t, struct mp_span name,
 	memcpy(head + SEED_AT, new_seed, SEED_LEN);
 }
 
-static uint32_t
-read_iterations(const uint8_t head[HEAD_LEN])
-{
-	uint32_t iterations;
-
-	memcpy(&iterations, head, sizeof(iterations));
-	return be32toh(iterations);
-}
-
 static bool
 derive_salt(const uint8_t head[HEAD_LEN], struct mp_span name, uint8_t *salt)
 {
@@ -145,18 +206,76 @@ derive_salt(const uint8_t head[HEAD_LEN], struct mp_span name, uint8_t *salt)
 }
 
 bool
-scram_find_salt(const struct auth_table *t, struct mp_span user,
-    struct password_cost cost, struct scram_salt *salt)
+scram_find_salt(enum scram_hash h, const struct auth_table *t,
+    struct mp_span user, struct password_cost cost, struct scram_salt *salt)
 {
 	static const uint8_t no_seed[SEED_LEN];
+	const struct mechanism m = mechanism_of(h, auth_user(t, user));
 	uint8_t head[HEAD_LEN];
 
+	if (m.salt.p != NULL) {
+		memcpy(salt->bytes, m.salt.p, m.salt.len);
+		salt->len = (uint32_t)m.salt.len;
+		salt->iterations = (uint32_t)m.iterations;
+		return true;
+	}
 	find_head(t, user, cost, no_seed, head);
+	salt->len = SCRAM_SALT_LEN;
 	salt->iterations = read_iterations(head);
 	return derive_salt(head, user, salt->bytes);
 }
 
+static void
+put_mechanisms(struct mp_buf *b, const struct mechanism m[SCRAM_HASHES])
+{
+	const size_t start = b->len;
+
+	if (m[SCRAM_SHA_256].keys.len + m[SCRAM_SHA_512].keys.len == 0)
+		return;
+	for (enum scram_hash h = SCRAM_SHA_256; h < SCRAM_HASHES; h++) {
+		mp_put_u64(b, m[h].iterations);
+		mp_put_bin(b, m[h].salt.p, m[h].salt.len);
+		mp_put_bin(b, m[h].keys.p, m[h].keys.len);
+	}
+	if (b->len - start == SCRAM_SECRETS_LEN)
+		mp_put_nil(b);
+}
+
+bool
+scram_change_secrets(enum scram_hash h, const struct auth_row *user,
+    const struct scram_credential *c, struct mp_buf *b)
+{
+	const enum scram_hash other =
+	    h == SCRAM_SHA_256 ? SCRAM_SHA_512 : SCRAM_SHA_256;
+	struct mechanism m[SCRAM_HASHES] = {{.iterations = 0}};
+	uint8_t keys[2 * SCRAM_KEY_MAX], salt[SCRAM_SALT_LEN];
+
+	if (c == NULL || !has_secrets(user))
+		m[other] = mechanism_of(other, user);
+	if (c != NULL) {
+		assert(c->salted_password.len == hashes[h].len);
+		if (!derive_keys(h, c->salted_password.p, keys))
+			return false;
+		m[h] = (struct mechanism){
+		    c->salt, {keys, 2 * hashes[h].len}, c->iterations};
+	} else if (has_secrets(user)) {
+		if (!derive_salt(user->end.p, user->name, salt))
+			return false;
+		m[other].salt = mp_span(salt, sizeof(salt));
+	}
+	put_mechanisms(b, m);
+	return !b->failed;
+}
+
 /* ---- hashes and secrets -------------------------------------------------- */
+
+bool
+password_lock(struct password_cost cost,
+    const uint8_t random[PASSWORD_RANDOM_LEN], char hash[PASSWORD_HASH_SIZE])
+{
+	return crypt_gensalt_rn(cost.method, 0, (const char *)random + SEED_LEN,
+		   CRYPT_SALT_LEN, hash, PASSWORD_HASH_SIZE) != NULL;
+}
 
 bool
 password_prepare(struct password_work *w, const struct password_input *in)
@@ -172,9 +291,7 @@ password_prepare(struct password_work *w, const struct password_input *in)
 		memcpy(w->hash, user->key.p, user->key.len);
 		return true;
 	}
-	if (crypt_gensalt_rn(in->cost.method, 0,
-		(const char *)in->random + SEED_LEN, CRYPT_SALT_LEN, w->hash,
-		sizeof(w->hash)) == NULL)
+	if (!password_lock(in->cost, in->random, w->hash))
 		return false;
 	if (!in->is_new)
 		return true;
@@ -187,9 +304,10 @@ compute_secrets(struct password_work *w)
 {
 	const struct mp_span password =
 	    mp_span(w->password, strlen(w->password));
-	struct scram_salt salt = {.iterations = read_iterations(w->secrets)};
+	struct scram_salt salt = {
+	    .len = SCRAM_SALT_LEN, .iterations = read_iterations(w->secrets)};
 
-	memcpy(salt.bytes, w->salt, sizeof(salt.bytes));
+	memcpy(salt.bytes, w->salt, salt.len);
 	for (enum scram_hash h = SCRAM_SHA_256; h <= SCRAM_SHA_512; h++)
 		if (scram_derive_keys(h, password, &salt,
 			w->secrets + hashes[h].keys_at) == 0)

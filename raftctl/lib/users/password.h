@@ -14,6 +14,16 @@
  * the seed and the iterations from the table.  An unknown name then gets the
  * same answer from all servers as it would get if the user existed.
  *
+ * Kafka's tools send no password, but a credential for one mechanism, with a
+ * salt of their own.  The secrets are then MessagePack, with empty keys for a
+ * missing credential:
+ *
+ *	iterations, salt, keys		for SHA-256
+ *	iterations, salt, keys		for SHA-512
+ *	nil				only if the length would be 212
+ *
+ * The hash of such a user consists of a salt, so no password matches it.
+ *
  * raftctl loads these functions as password.so, so that it starts faster.
  *
  * Threads: any.  password_compute() takes about 30 ms and 16 MiB.
@@ -27,6 +37,7 @@
 #define PASSWORD_HASH_SIZE 384 /* includes the NUL */
 #define PASSWORD_RANDOM_LEN 32
 #define SCRAM_SALT_LEN 16
+#define SCRAM_SALT_MAX 1024 /* of a credential, as in Kafka */
 #define SCRAM_KEY_MAX 64
 #define SCRAM_SECRETS_LEN 212
 
@@ -75,21 +86,24 @@ password_is_valid(struct mp_span s)
 bool password_prepare(struct password_work *, const struct password_input *);
 /* Compute the result, and erase the password. */
 void password_compute(struct password_work *);
+/* Write a hash that costs the usual work, but matches no password. */
+bool password_lock(struct password_cost,
+    const uint8_t random[PASSWORD_RANDOM_LEN], char hash[PASSWORD_HASH_SIZE]);
 
 /* Compare secrets in a time that does not depend on their content. */
 bool secrets_are_equal(struct mp_span, struct mp_span);
 
-enum scram_hash { SCRAM_SHA_256, SCRAM_SHA_512 };
+enum scram_hash { SCRAM_SHA_256, SCRAM_SHA_512, SCRAM_HASHES };
 
 /* What a client needs to compute its proof. */
 struct scram_salt {
-	uint8_t bytes[SCRAM_SALT_LEN];
-	uint32_t iterations;
+	uint8_t bytes[SCRAM_SALT_MAX];
+	uint32_t len, iterations;
 };
 
 /* Get the salt for a name, which can be unknown.  Return false on error. */
-bool scram_find_salt(const struct auth_table *, struct mp_span user,
-    struct password_cost, struct scram_salt *);
+bool scram_find_salt(enum scram_hash, const struct auth_table *,
+    struct mp_span user, struct password_cost, struct scram_salt *);
 /*
  * Write StoredKey and ServerKey of a password to `keys`.  Return the length of
  * one key, or 0 after an error.
@@ -104,6 +118,25 @@ size_t scram_derive_keys(enum scram_hash, struct mp_span password,
 bool scram_verify(enum scram_hash, struct mp_span secrets,
     struct mp_span message, struct mp_span proof,
     uint8_t signature[SCRAM_KEY_MAX]);
+
+/* A credential as Kafka's tools send it. */
+struct scram_credential {
+	struct mp_span salt, salted_password;
+	uint32_t iterations;
+};
+
+/* Return the length of a key, and of a salted password. */
+size_t scram_key_len(enum scram_hash);
+/* Return the iterations of a user, or 0 if it lacks this mechanism. */
+uint32_t scram_iterations(enum scram_hash, const struct auth_row *user);
+/*
+ * Append the secrets that a user has with a new, valid credential, or without
+ * this mechanism if the credential is NULL.  Append nothing if no mechanism
+ * remains.  A new credential also replaces the other mechanism if that comes
+ * from a password, which must not stay valid.  Return false after an error.
+ */
+bool scram_change_secrets(enum scram_hash, const struct auth_row *user,
+    const struct scram_credential *, struct mp_buf *);
 
 /* The symbol that password.so exports. */
 #define PASSWORD_MODULE "password_module"

@@ -269,11 +269,17 @@ list_allows(const struct kafka *k, const struct rule_list *a,
 }
 
 bool
+rules_are_open(const struct access_rules *a)
+{
+	return a->wanted == 0 || a->is_open;
+}
+
+bool
 rules_allow(const struct kafka *k, const struct rules_query *q)
 {
 	const struct access_rules *a = &k->rules;
 
-	return a->wanted == 0 || a->is_open ||
+	return rules_are_open(a) ||
 	       (list_allows(k, &a->list[0], q) &&
 		   (a->lists < 2 || list_allows(k, &a->list[1], q)));
 }

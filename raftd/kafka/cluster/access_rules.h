@@ -58,6 +58,8 @@ bool rules_read(struct access_rules *, struct mp_span text);
 bool rules_are_current(struct kafka *);
 /* Record that raftd has rules that are newer than `version`. */
 void rules_expire(struct access_rules *, uint64_t version);
+/* Return true if there are no rules, so that everything is allowed. */
+bool rules_are_open(const struct access_rules *);
 bool rules_allow(const struct kafka *, const struct rules_query *);
 /* Return true if `who` has every right in stream groups that `other` has. */
 bool rules_include(

@@ -85,6 +85,7 @@ enum {
 	/* without an object: the right for at least one key */
 	NEEDS_READ_ANY = 1 << 8,
 	NEEDS_WRITE_ANY = 1 << 9,
+	NEEDS_ADMIN = 1 << 11, /* in the first group; raftd checks it */
 };
 
 /* The functions for one kind of request. */

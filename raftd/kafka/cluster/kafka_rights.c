@@ -195,9 +195,9 @@ rights_has_any(const struct request *r, bool writes)
 	return rules_allow(r->kafka, &q);
 }
 
-enum kafka_error
-rights_check_group_name(
-    struct request *r, struct mp_span group, const struct streams *s)
+bool
+rights_allow_group_name(
+    const struct request *r, struct mp_span group, const struct streams *s)
 {
 	const struct rules_query q = {.who = request_who(r),
 	    .writes = (r->api->needs & NEEDS_WRITE_GROUP) != 0,
@@ -206,7 +206,14 @@ rights_check_group_name(
 	    .name = group};
 
 	assert(q.writes || (r->api->needs & NEEDS_READ_GROUP) != 0);
-	if (rules_allow(r->kafka, &q))
+	return rules_allow(r->kafka, &q);
+}
+
+enum kafka_error
+rights_check_group_name(
+    struct request *r, struct mp_span group, const struct streams *s)
+{
+	if (rights_allow_group_name(r, group, s))
 		return KAFKA_NONE;
 	rights_log_refusal(r, "use the consumer group", group);
 	return KAFKA_GROUP_AUTHORIZATION_FAILED;

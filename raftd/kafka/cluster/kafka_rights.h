@@ -39,6 +39,9 @@ bool rights_allow_transaction(const struct request *, struct mp_span id);
 /* Check the right for a consumer group's name, in its coordinator's group. */
 enum kafka_error rights_check_group_name(
     struct request *, struct mp_span group, const struct streams *);
+/* Like rights_check_group_name(), for a list.  Log no refusal. */
+bool rights_allow_group_name(
+    const struct request *, struct mp_span group, const struct streams *);
 /* Check the right for a request, or a part of it, that names no object. */
 enum kafka_error rights_check_cluster(struct request *);
 

@@ -334,10 +334,16 @@ begin_plain(struct request *r, struct mp_span message)
 
 /* ---- SCRAM --------------------------------------------------------------- */
 
+static enum scram_hash
+hash_of(const struct login *l)
+{
+	return l->mechanism == SCRAM_256 ? SCRAM_SHA_256 : SCRAM_SHA_512;
+}
+
 static void
 put_base64(struct mp_buf *b, const uint8_t *data, size_t len)
 {
-	char text[BASE64_LEN(SCRAM_KEY_MAX)];
+	char text[BASE64_LEN(SCRAM_SALT_MAX)];
 
 	base64_encode(data, len, text);
 	mp_put_raw(b, text, BASE64_LEN(len));
@@ -360,7 +366,7 @@ begin_scram(struct request *r, struct mp_span message)
 		return;
 	}
 	if (!process_random(d, nonce, sizeof(nonce)) ||
-	    !scram_find_salt(&r->kafka->users.table,
+	    !scram_find_salt(hash_of(l), &r->kafka->users.table,
 		mp_span(first.user, first.user_len), d->env->password_cost,
 		&salt)) {
 		request_reject(r);
@@ -372,7 +378,7 @@ begin_scram(struct request *r, struct mp_span message)
 	mp_put_raw(b, first.nonce.p, first.nonce.len);
 	put_base64(b, nonce, sizeof(nonce));
 	mp_put_raw(b, ",s=", 3);
-	put_base64(b, salt.bytes, sizeof(salt.bytes));
+	put_base64(b, salt.bytes, salt.len);
 	(void)snprintf(
 	    iterations, sizeof(iterations), ",i=%u", salt.iterations);
 	mp_put_raw(b, iterations, strlen(iterations));
@@ -390,9 +396,7 @@ static void
 check_proof(struct request *r, struct mp_span name, struct mp_span signed_text,
     struct mp_span proof)
 {
-	const enum scram_hash hash = r->queue->login.mechanism == SCRAM_256
-					 ? SCRAM_SHA_256
-					 : SCRAM_SHA_512;
+	const enum scram_hash hash = hash_of(&r->queue->login);
 	const struct auth_row *user = auth_user(&r->kafka->users.table, name);
 	char text[2 + BASE64_LEN(SCRAM_KEY_MAX)] = "v=";
 	uint8_t signature[SCRAM_KEY_MAX];
@@ -402,9 +406,10 @@ check_proof(struct request *r, struct mp_span name, struct mp_span signed_text,
 
 	if (is_right)
 		base64_encode(signature, proof.len, text + 2);
-	if (user != NULL && user->end.len == 0)
+	if (user != NULL && scram_iterations(hash, user) == 0)
 		fail_login(r, name,
-		    "the user has no secrets for SCRAM: set its password again",
+		    "the user has no secrets for this mechanism of SCRAM: set "
+		    "its password again",
 		    WRONG_LOGIN);
 	else
 		end_login(r, name, user, is_right,

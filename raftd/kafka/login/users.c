@@ -38,23 +38,23 @@ end_read(struct users_copy *u, bool is_confirmed)
 		timer_fire(&u->next_read);
 }
 
+bool
+users_admit(const struct auth_table *t, const struct request_queue *q)
+{
+	const char *name = q->conn->who + strlen(AUTH_LOGIN);
+	const struct auth_row *user = auth_user(t, mp_span(name, strlen(name)));
+
+	return user != NULL && user->number == q->login.number;
+}
+
 static void
 end_invalid_logins(struct kafka *k)
 {
 	struct conn *c;
 
-	TAILQ_FOREACH (c, &k->process.conns, link) {
-		const struct request_queue *q = c->state;
-		const struct auth_row *user;
-		const char *name;
-
-		if (!c->has_login)
-			continue;
-		name = c->who + strlen(AUTH_LOGIN);
-		user = auth_user(&k->users.table, mp_span(name, strlen(name)));
-		if (user == NULL || user->number != q->login.number)
+	TAILQ_FOREACH (c, &k->process.conns, link)
+		if (c->has_login && !users_admit(&k->users.table, c->state))
 			conn_abort(c);
-	}
 }
 
 /* Write the parameters of a linearizable `get`. */

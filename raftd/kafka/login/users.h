@@ -51,6 +51,8 @@ void users_tick(struct kafka *);
  * set r->users_read to 0.
  */
 bool users_are_confirmed(struct request *);
+/* Return true if a connection that has logged in is valid in this table. */
+bool users_admit(const struct auth_table *, const struct request_queue *);
 /* Forget a connection that is being closed. */
 void users_forget(struct request_queue *);
 

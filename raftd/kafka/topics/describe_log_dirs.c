@@ -5,6 +5,9 @@
  * Each stream group has its own directory, and is reported as one log
  * directory.  The groups are read one after the other, from the local replicas.
  * A client sees only the groups and the topics that it may read.
+ *
+ * AlterReplicaLogDirs accepts the directory that a partition already has.  The
+ * rollback file of kafka-reassign-partitions names that directory.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +20,8 @@
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/topics/kafka_topics.h"
 
+#define DIR_NAME_SIZE 24
+
 /* A list in the format of the response. */
 struct encoded_list {
 	struct mp_buf elements;
@@ -28,6 +33,12 @@ struct log_dirs {
 	uint32_t group; /* group that is being read */
 	struct encoded_list dirs, topics, partitions;
 };
+
+static void
+format_dir(char name[DIR_NAME_SIZE], uint32_t group)
+{
+	(void)snprintf(name, DIR_NAME_SIZE, "groups/%u", group);
+}
 
 /* Write a list to `b`, and then clear the list. */
 static void
@@ -94,7 +105,7 @@ add_dir(struct request *r, enum kafka_error error)
 	struct log_dirs *d = r->state;
 	struct mp_buf *b = &d->dirs.elements;
 	const struct streams *s = cluster_streams(r->kafka, d->group);
-	char name[24];
+	char name[DIR_NAME_SIZE];
 
 	/* Show an empty directory only to a client that may read all topics. */
 	if (error == KAFKA_NONE && d->topics.count == 0 &&
@@ -105,7 +116,7 @@ add_dir(struct request *r, enum kafka_error error)
 		mp_buf_reset(&d->partitions.elements);
 		d->topics.count = d->partitions.count = 0;
 	}
-	(void)snprintf(name, sizeof(name), "groups/%u", d->group);
+	format_dir(name, d->group);
 	kt_put_i16(b, (int16_t)error);
 	field_put_str(r, b, name);
 	move_list(r, b, &d->topics);
@@ -211,4 +222,74 @@ const struct api_handler describe_log_dirs_handler = {
     .start = describe_log_dirs_start,
     .respond = describe_log_dirs_respond,
     .release = describe_log_dirs_release,
+};
+
+/* ---- AlterReplicaLogDirs ------------------------------------------------- */
+
+/* Add the partitions of one directory, with its name in `data`. */
+static bool
+read_dir(struct request *r)
+{
+	const struct mp_span name = field_name(r);
+	const uint32_t first = r->parts;
+	const uint32_t topics =
+	    first > 0 ? r->part[first - 1].topic_number + 1 : 0;
+
+	if (!request_read_parts(r, 4, NULL))
+		return false;
+	field_end(r);
+	for (uint32_t i = first; i < r->parts; i++) {
+		r->part[i].topic_number += topics;
+		r->part[i].data = name;
+	}
+	return true;
+}
+
+static void
+check_dirs(struct request *r)
+{
+	char name[DIR_NAME_SIZE];
+
+	for (uint32_t i = 0; i < r->parts; i++) {
+		struct part *p = &r->part[i];
+		const struct streams *s = topics_get_group(r, p);
+
+		if (s == NULL)
+			continue;
+		format_dir(name, s->group);
+		if (!mp_span_eq(p->data, name))
+			p->error = KAFKA_LOG_DIR_NOT_FOUND;
+		else if (!s->has_replica)
+			p->error = KAFKA_REPLICA_NOT_AVAILABLE;
+	}
+}
+
+static void
+alter_log_dirs_start(struct request *r)
+{
+	for (int32_t n = field_count(r, 2 + 4); n > 0; n--)
+		if (!read_dir(r))
+			return;
+	if (field_end_request(r))
+		topics_look_up(r, PARTITIONS_LEADER, check_dirs);
+}
+
+static void
+put_altered(struct request *r, const struct part *p)
+{
+	kt_put_i16(&r->out, (int16_t)p->error);
+}
+
+static void
+alter_log_dirs_respond(struct request *r)
+{
+	request_put_throttle_time(r, 0);
+	request_put_parts(r, put_altered);
+	field_put_end(r, &r->out);
+	request_respond(r);
+}
+
+const struct api_handler alter_log_dirs_handler = {
+    .start = alter_log_dirs_start,
+    .respond = alter_log_dirs_respond,
 };

@@ -335,6 +335,21 @@ create_topics_start(struct request *r)
 	topics_look_up(r, PARTITIONS_LEADER, create_topics);
 }
 
+const struct streams *
+topics_get_group(struct request *r, struct part *p)
+{
+	const struct topic *t = topics_get(r, p);
+	const struct streams *s = NULL;
+
+	if (t != NULL && p->number >= 0 &&
+	    (uint32_t)p->number < t->layout.parts)
+		s = cluster_streams(r->kafka,
+		    partition_record_group(&t->layout, (uint32_t)p->number));
+	if (s == NULL)
+		topics_set_error(p, KAFKA_UNKNOWN_TOPIC, "no such partition");
+	return s;
+}
+
 void
 topics_respond(
     struct request *r, void (*put)(struct request *, const struct part *))

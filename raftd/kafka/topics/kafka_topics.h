@@ -12,6 +12,8 @@
 
 #define TOPICS_PARTITIONS_MAX 10000 /* partitions per topic */
 
+struct streams;
+
 /*
  * Return the facts that decide on the settings of a topic.  Without a layout,
  * count the replicas of a stream group on this server.
@@ -84,6 +86,8 @@ void topics_set_error(struct part *, enum kafka_error, const char *why);
  * the client lacks the right for it, return NULL and set an error in the part.
  */
 const struct topic *topics_get(struct request *, struct part *);
+/* Do the same for a partition, and return its stream group. */
+const struct streams *topics_get_group(struct request *, struct part *);
 /* Send a response with a list of all parts.  `put` writes one of them. */
 void topics_respond(
     struct request *, void (*put)(struct request *, const struct part *));

@@ -5,7 +5,9 @@
  * No data moves, so a reassignment is complete with its response.  Lists of a
  * new length change the replication factor of the whole topic.  Their servers
  * are then ignored, because Terraform picks them at random.  A list of the same
- * length is meant as a move.  It is refused unless Metadata has that list.
+ * length is meant as a move.  It is refused unless Metadata has that list, or
+ * the request repeats the one that has set the factor.  To recognize that
+ * request, the record of the topic has a digest of its lists.
  *
  * Without these requests, Terraform would delete a topic to change its factor.
  */
@@ -57,27 +59,31 @@ is_listed(const struct part *p, const struct streams *s)
 	       memcmp(p->servers.p, list.node, p->servers.len) == 0;
 }
 
+/* Return a digest of the unread lists of a topic, whatever their order. */
+static uint32_t
+digest_lists(const struct part *from, const struct part *end)
+{
+	uint32_t sum = 0;
+
+	for (const struct part *p = from; p < end; p++)
+		sum += kt_hash(mp_span(p->records.data, p->records.len)) *
+		       (2 * (uint32_t)p->number + 1);
+	return sum;
+}
+
 /* Check one partition.  Return true if its list has a new length. */
 static bool
-check_partition(struct request *r, struct part *p)
+check_partition(struct request *r, struct part *p, uint32_t digest)
 {
-	const struct topic *t = topics_get(r, p);
-	const struct streams *s = NULL;
+	const struct streams *s = topics_get_group(r, p);
+	const struct topic_settings *settings;
 
-	if (t == NULL)
+	if (s == NULL || !read_replicas(r, p))
 		return false;
-	if (p->number >= 0 && (uint32_t)p->number < t->layout.parts)
-		s = cluster_streams(r->kafka,
-		    partition_record_group(&t->layout, (uint32_t)p->number));
-	if (s == NULL) {
-		topics_set_error(p, KAFKA_UNKNOWN_TOPIC, "no such partition");
-		return false;
-	}
-	if (!read_replicas(r, p))
-		return false;
-	if (p->factor ==
-	    replicas_count(s, settings_factor(&t->layout.settings))) {
-		if (!is_listed(p, s))
+	settings = &partitions_topic_of(p)->layout.settings;
+	if (p->factor == replicas_count(s, settings_factor(settings))) {
+		if (!is_listed(p, s) &&
+		    !settings_is_reassigned(settings, digest))
 			topics_set_error(p, KAFKA_INVALID_ASSIGNMENT,
 			    "a partition has the replicas and the leader of "
 			    "its "
@@ -94,7 +100,7 @@ check_partition(struct request *r, struct part *p)
 
 /* Store p->factor in the record of the topic. */
 static void
-change_factor(struct request *r, struct part *p)
+change_factor(struct request *r, struct part *p, uint32_t digest)
 {
 	const struct topic *t = partitions_topic_of(p);
 	const struct settings_cluster c = topics_cluster(r->kafka, &t->layout);
@@ -106,7 +112,7 @@ change_factor(struct request *r, struct part *p)
 		why = "a stream group of the topic has fewer replicas: use "
 		      "'raftctl group grow'";
 	else
-		why = settings_set_factor(&d, p->factor);
+		why = settings_reassign(&d, p->factor, digest);
 	if (why != NULL)
 		topics_set_error(p, KAFKA_INVALID_ASSIGNMENT, why);
 	else
@@ -120,10 +126,11 @@ change_factor(struct request *r, struct part *p)
 static void
 reassign_topic(struct request *r, struct part *from, const struct part *end)
 {
+	const uint32_t digest = digest_lists(from, end);
 	struct part *first = NULL;
 
 	for (struct part *p = from; p < end; p++) {
-		p->is_due = check_partition(r, p);
+		p->is_due = check_partition(r, p, digest);
 		if (p->is_due && first == NULL)
 			first = p;
 	}
@@ -135,7 +142,7 @@ reassign_topic(struct request *r, struct part *from, const struct part *end)
 			    "all partitions of a topic must have the same "
 			    "number of replicas");
 	if (first->error == KAFKA_NONE)
-		change_factor(r, first);
+		change_factor(r, first, digest);
 }
 
 static void

@@ -9,7 +9,7 @@
 #ifndef RAFTD_KAFKA_TRANSACTIONS_TRANSACTION_SURVEY_H
 #define RAFTD_KAFKA_TRANSACTIONS_TRANSACTION_SURVEY_H
 
-#include "raftd/kafka/cluster/kafka_request.h"
+#include "raftd/kafka/cluster/key_walk.h"
 #include "raftd/kafka/transactions/transaction_record.h"
 
 /* Kafka's states.  No transaction has one of the last two. */
@@ -27,24 +27,15 @@ enum survey_state {
 
 extern const char *const survey_state_names[SURVEY_STATES];
 
-/* Process one key of survey_walk().  `name` is the rest after the prefix. */
-typedef void survey_cb(
-    struct request *, struct mp_span name, struct mp_span value, uint64_t rev);
-
 /* The state of a request begins with this structure, which starts zeroed. */
 struct survey {
+	struct key_walk walk;
 	/* sorted numbers of the transactions that have notes, as uint64_t */
 	struct mp_buf ending;
-	/* the current walk: */
-	const char *prefix;
-	survey_cb *visit;
 };
 
-/*
- * Visit all keys with a prefix in the first group, and then continue with
- * next().  Stop early if r->error is set, and set it if a call fails.
- */
-void survey_walk(struct request *, const char *prefix, survey_cb *,
+/* Call key_walk_start() with an error that makes the client retry. */
+void survey_walk(struct request *, const char *prefix, key_walk_cb *,
     void (*next)(struct request *));
 /* Read the notes as survey_walk() does.  survey_state() needs them. */
 void survey_read_notes(struct request *, void (*next)(struct request *));

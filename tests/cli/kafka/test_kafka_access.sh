@@ -72,6 +72,8 @@ is "a commit does not reveal whether a hidden partition exists" \
 topics="['shop-a', 'shop-a.b', 'shop-ab', 'shop-b', 'stock']"
 is "each list has exactly the topics and groups that prefix rules allow" \
     "$(run_case lists)" "[$topics, $topics, ['shop-app'], ['shop-a']]"
+is "so has the list of resources with settings" "$(run_case resources)" \
+    "[(31, 31, []), (0, 0, ['bills']), (0, 0, ${topics%]}, 'shop-h'])]"
 is "rights apply to each group and transactional ID of a request" \
     "$(run_case batches)" \
     "([(30, []), (0, ['shop-a'])], [(53, []), (0, ['shop-a'])], ['shop-id'])"

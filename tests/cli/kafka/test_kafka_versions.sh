@@ -34,7 +34,13 @@ is "Metadata has the epoch of the batches up to version 9" \
     "$(run_case epochs plain)" "[0, 0, 0, -1, -1, -1, -1]"
 is "each version writes, finds and reads records" "$(run_case records)" ok
 is "each version creates, describes and deletes topics" "$(run_case topics)" ok
-is "DescribeCluster agrees with Metadata" "$(run_case cluster)" ok
+is "DescribeCluster agrees with Metadata" "$(run_case racks)" "[None]"
+is "a partition with a leader needs no election" "$(run_case elections)" ok
+is "there are no quotas" "$(run_case quotas)" ok
+is "the resources with settings are listed" "$(run_case resources)" ok
+like "the newest settings are known, and an unknown one is named" \
+    "$(run_case settings)" "cannot set 'retention.days': unknown*"
+is "Java's client gets no null name for a deleted topic" "$(run_case java)" ok
 is "the ID of a deleted topic does not reach its successor" \
     "$(run_case replaced)" ok
 is "a Produce with an ID of zeros ends the connection, and writes nothing" \
@@ -45,6 +51,9 @@ is "only the first batch of a Fetch can exceed its limit" \
     "$(run_case limit)" "['100', '100', '110']"
 is "a search by time skips deleted records" \
     "$(run_case trimmed)" "1@10 2@20 4@40 4@40"
+raftctl tune --zone north 1
+has_rack() { [ "$(run_case racks)" = "['north']" ]; }
+ok "the zone of a server is its rack" wait_for 60 has_rack
 raftsnap save --streams "$T/backup"
 stop
 

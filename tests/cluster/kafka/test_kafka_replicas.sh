@@ -21,6 +21,8 @@ ok "the cluster becomes healthy" raftctl -t 60s wait healthy
 is "each leader is the first replica of its partition" "$(step leaders)" ok
 is "a reassignment changes the replication factor" "$(step factors)" ok
 is "a move that would have no effect is refused" "$(step moves)" ok
+is "a reassignment can be repeated and rolled back" "$(step repeats)" ok
+is "a rollback can name the directory of a partition" "$(step directories)" ok
 is "a new partition can have an assignment" "$(step assignments)" ok
 shrink() {
 	for group in streams streams-2 streams-3; do
@@ -30,4 +32,6 @@ shrink() {
 }
 ok "the groups lose voters" shrink
 is "missing copies are not promised" "$(step small_groups)" ok
+raftlab kill 2
+is "ElectLeaders reports the partitions without a leader" "$(step no_leader)" ok
 end

@@ -21,6 +21,7 @@ revoked    send changes that raftd-kafka reads before it learns of a reload;
 waiting    remove the right of a client whose Fetch waits, and write a record
 patterns   subscribe by name and by pattern with the protocol of KIP-848
 settings   describe and change a group's settings with three kinds of rights
+resources  list the topics and groups with settings, with three kinds of rights
 beat       send a heartbeat as CLIENT to the group of the case `workers`
 
 The last line is the result."""
@@ -48,7 +49,8 @@ REFUSALS = {
     28: GROUP_DENIED, 32: TOPIC_DENIED, 33: TOPIC_DENIED, 35: EMPTY,
     37: TOPIC_DENIED, 42: GROUP_DENIED, 44: TOPIC_DENIED, 47: GROUP_DENIED,
     29: OPEN, 30: OPEN, 31: OPEN, 61: TOPIC_DENIED, 65: ID_DENIED, 66: EMPTY,
-    45: TOPIC_DENIED, 46: OPEN,
+    45: TOPIC_DENIED, 46: OPEN, 34: TOPIC_DENIED, 43: CLUSTER_DENIED,
+    48: EMPTY, 50: CLUSTER_DENIED, 51: CLUSTER_DENIED, 74: EMPTY,
     23: TOPIC_DENIED, 60: OPEN, 68: GROUP_DENIED, 69: GROUP_DENIED}
 
 
@@ -331,6 +333,19 @@ def settings():
         (33, [[[32, "shop-g", [[name, "50000"]]]], 0]),
         (44, [[[32, "shop-g", [[name, 1, None]]]], 0]))]
         for who in ("bills", "shop", "owner")]
+
+
+def resources():
+    """Return the errors of ListConfigResources and DescribeClientQuotas, and
+    the names in the list."""
+    def ask(client):
+        _, error, found = client.ask(74, 1)
+        return error, client.ask(48, 1)[1], [n.decode() for n, _ in found]
+
+    change = [["consumer.session.timeout.ms", "50000"]]
+    groups = [[32, name, change] for name in ("shop-h", "other-h")]
+    Client("owner").ask(33, 0, [groups, 0])
+    return [ask(Client(who)) for who in ("stranger", "bills", "shop")]
 
 
 if __name__ == "__main__":

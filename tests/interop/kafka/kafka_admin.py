@@ -103,6 +103,45 @@ def moves():
     check(reassign("moved", [a, b]), [0])
 
 
+def repeats():
+    """A retry succeeds, although Metadata does not have its servers."""
+    a, b, c = replicas("all")[0][1]
+    check(new_topic("again", 2, 1), 0)
+    before = [nodes for _, nodes in replicas("again")]
+    wanted = [[n for n in (a, b, c) if [n] != nodes] for nodes in before]
+    for _ in range(2):
+        check(reassign("again", *wanted), [0, 0])
+        check(change("again", "segment.ms", SET, "5"), 0)
+    check(own("again"), {"segment.ms": "5"})
+    check(reassign("again", *[n[::-1] for n in wanted]), [WRONG_ASSIGNMENT] * 2)
+    for _ in range(2):
+        check(reassign("again", *before), [0, 0])
+    until(lambda: lengths("again"), [1, 1])
+
+
+def directories():
+    """A partition can be sent only to the directory that it has."""
+    def alter(version, *dirs):
+        asked = [[name, [["again", wrap(parts)]]] for name, parts in dirs]
+        return [t[1] for t in client.ask(34, version, [asked])[1]]
+
+    found = client.ask(35, 1, [[["again", [[0]]]]])[1]
+    path, = [d[1] for d in found if d[2]]
+    for version in range(3):
+        check(alter(version, (path, [0, 2]), ("/data", [1])),
+              [[[0, 0], [2, 3]], [[1, 57]]])
+
+
+def no_leader():
+    """Two of the three stream groups have lost their majority."""
+    def elect(kind, topics):
+        got = client.ask(43, 2, [kind, topics, 1000])[2]
+        return sorted(p[1] for t in got if t[0] == b"all" for p in t[1])
+
+    until(lambda: elect(0, [["all", wrap([0, 1, 2])]]), [80, 80, 84])
+    until(lambda: elect(1, None), [83, 83])
+
+
 def assignments():
     a, b, c = replicas("all")[0][1]
     check(assign("placed", [a, b], [c]), WRONG_ASSIGNMENT)

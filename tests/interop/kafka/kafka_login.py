@@ -15,6 +15,10 @@ late       remove a user while raftd-kafka, with the given PID, is stopped
 silent     print whether a client that does not log in is disconnected
 crowd      print whether a user stays connected while strangers fill the server
 offered    print the mechanisms, and the number of SASL requests in ApiVersions
+credentials  change credentials for SCRAM as the user `boss`, and log in
+refusals   send invalid credentials, and too many of them
+manage     print the errors of USER for describing and changing credentials
+rivals     add users through several connections at once
 
 The last line is the result."""
 import base64
@@ -29,6 +33,7 @@ import sys
 import time
 
 import kafka_raw
+from kafka_fields import exchange
 
 MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]
 CLOSED = "closed"
@@ -245,6 +250,100 @@ def offered():
     client = Client("certs/owner/client.pem")
     keys = [key for key, _, _ in client.ask(18, 0)[1]]
     return keys.count(17) + keys.count(36), client.ask(17, 1)
+
+
+def credential(user, password, mechanism=1, salt=b"salt", iterations=4096):
+    salted = hashlib.pbkdf2_hmac("sha512" if mechanism == 2 else "sha256",
+                                 password.encode(), salt, iterations)
+    return [user, mechanism, iterations, salt, salted]
+
+
+def alter(client, *changes):
+    """Return the error of each user.  A deletion is [USER, MECHANISM]."""
+    got = client.ask(51, 0, [[c for c in changes if len(c) == 2],
+                             [c for c in changes if len(c) > 2]])
+    return {user.decode(): error for user, error, _ in got[1]}
+
+
+def described(client, *users):
+    """Return the error of each user, or the iterations of its mechanisms."""
+    got = exchange(client, (
+        50, 0, 0, "users[ name:s ]", "throttle:i error:h text:s? users[ name:s "
+        "error:h text:s? infos[ mechanism:b iterations:i ] ]"),
+        0, dict(users=[dict(name=u) for u in users]))
+    return got["error"] or {u["name"]: u["error"] or {
+        i["mechanism"]: i["iterations"] for i in u["infos"]}
+        for u in got["users"]}
+
+
+def check(got, wanted):
+    assert got == wanted, f"{got!r} instead of {wanted!r}"
+
+
+def credentials():
+    boss, both = logged_in("boss", "secret"), {1: 4096, 2: 4096}
+    check(alter(boss, credential("new", "one")), {"new": 0})
+    check(login("new", "one"), [58, 0, 58])
+    old = logged_in("new", "one")
+    largest = credential("new", "two", 2, b"s" * 1024, 16384)
+    check(alter(boss, largest), {"new": 0})
+    check(result_of(old.ask, 3, 0), CLOSED)
+    check(login("new", "one") + login("new", "two"), [58, 0, 58, 58, 58, 0])
+    check(described(boss), {"boss": both, "native": both, "other": both,
+                            "new": {1: 4096, 2: 16384}})
+    check(described(boss, "boss", "none", "new", "new"),
+          {"boss": both, "none": 91, "new": 92})
+    # One of these salts gives the secrets the length of those of a password.
+    for length in range(68, 74):
+        alter(boss, credential("sized", "p", 2, b"s" * length))
+        check(Client().log_in("sized", "p", MECHANISMS[2]), 0)
+    # No mechanism accepts a password that was replaced.
+    check(alter(boss, credential("native", "fresh"), ["other", 1], ["new", 2]),
+          {"native": 0, "other": 0, "new": 0})
+    check(login("native", "secret"), [58, 58, 58])
+    check(login("native", "fresh"), [58, 0, 58])
+    check(login("other", "secret"), [58, 58, 0])
+    check(alter(boss, ["other", 2], ["new", 2], ["sized", 2]),
+          {"other": 0, "new": 91, "sized": 0})
+    check(login("other", "secret"), [58, 58, 58])
+    check(sorted(described(boss)), ["boss", "native", "new"])
+    return "ok"
+
+
+def refusals():
+    boss = logged_in("boss", "secret")
+    before = described(boss)
+    for error, change in (
+            (93, credential("", "p")), (93, credential("a b", "p")),
+            (93, credential("a" * 65, "p")), (93, credential("certified", "p")),
+            (93, credential("a", "p", iterations=4095)),
+            (93, credential("a", "p", iterations=16385)),
+            (93, credential("a", "p", salt=bytes(1025))),
+            (93, ["a", 2, 4096, b"salt", bytes(32)]),
+            (33, credential("a", "p", 0)), (33, ["boss", 3]), (91, ["a", 1])):
+        check(alter(boss, change), {change[0]: error})
+    check(alter(boss, ["boss", 1], credential("boss", "p", 2)), {"boss": 92})
+    crowd = [[f"u{n}", 1, 4096, bytes(1024), bytes(32)] for n in range(1000)]
+    check(set(alter(boss, *crowd).values()), {44})
+    check(described(boss), before)
+    return "ok"
+
+
+def manage(user=None, password="secret"):
+    client = logged_in(user, password) if user else Client()
+    listed = described(client)
+    return (listed if isinstance(listed, int) else 0,
+            alter(client, credential("managed", "p"))["managed"])
+
+
+def rivals():
+    clients = [logged_in("boss", "secret") for _ in range(5)]
+    names = [f"rival{n}" for n in range(len(clients))]
+    for client, name in zip(clients, names):
+        client.send(51, 0, [[], [credential(name, "p")]])
+    return ([c.receive(51, 0)[1][0][1] for c in clients],
+            [described(clients[0], name)[name] for name in names].count(
+                {1: 4096}))
 
 
 if __name__ == "__main__":

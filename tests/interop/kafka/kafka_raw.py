@@ -126,15 +126,22 @@ APIS = {
          "i [ h s b s [ s s b b b [ s s b ]@1 b@3 s@3 ] ]"),
     33: ("[ b s [ s s ] ] b", [[[2, TOPIC, [["retention.ms", "1000"]]]], 1],
          "i [ h s b s ]"),
+    34: ("[ s [ s [ i ] ] ]", [[["groups/2", [[TOPIC, [[0]]]]]]],
+         "i [ s [ i h ] ]"),
     35: ("[ s [ i ] ]", [None], "i h@3 [ h s [ s [ i q q b ] ] q@4 q@4 ]"),
     37: ("[ s i [ [ i ] ] ] i b", [[["none", 2, None]], 1000, 0],
          "i [ s h s ]"),
     42: ("[ s ]", [[["none"]]], "i [ s h ]"),
+    43: ("b@1 [ s [ i ] ] i", [0, [[TOPIC, [[0]]]], 1000],
+         "i h@1 [ s [ i h s ] ]"),
     45: ("i b@1 [ s [ i [ i ] ] ]", [1000, 1, [[TOPIC, [[0, None]]]]],
          "i b@1 h s [ s [ i h s ] ]"),
     46: ("i [ s [ i ] ]", [1000, [[TOPIC, [[0]]]]],
          "i h s [ s [ i [ i ] [ i ] [ i ] ] ]"),
     47: ("s [ s [ i ] ]", ["g", [[TOPIC, [[0]]]]], "h i [ s [ i h ] ]"),
+    48: ("[ s b s ] b", [[["user", 2, None]], 1], "i h s [ s ]"),
+    50: ("[ s ]", [None], "i h s [ s h s [ b i ] ]"),
+    51: ("[ s b ] [ s b i B B ]", [[["nobody", 1]], []], "i [ s h s ]"),
     60: ("b b@1 b@2", [1, 1, 1], "i h s b@1 s i [ i s i s b@2 ] i"),
     61: ("[ s [ i ] ]", [[[TOPIC, [[0]]]]],
          "i [ s [ i h s [ q i i q i q ] ] ]"),
@@ -144,6 +151,7 @@ APIS = {
          ["g", "m", 1, None, None, 1000, [[TOPIC]], None, None, []],
          "i h s s i i b"),
     69: ("[ s ] b", [[["g"]], 0], "i [ h s s s i i s [ s ] i ]"),
+    74: ("[ b ]@1", [[[2], [32]]], "i h [ s b@1 ]"),
     44: ("[ b s [ s b s ] ] b",
          [[[2, TOPIC, [["retention.ms", 0, "1000"]]]], 1], "i [ h s b s ]"),
 }
@@ -153,6 +161,7 @@ COMPACT = {0: 9, 2: 6, 3: 9, 9: 6, 16: 3, 22: 2, 24: 3, 25: 3, 26: 3, 28: 3,
 COMPACT.update({1: 12, 19: 5, 20: 4, 21: 2, 23: 4, 37: 2})
 COMPACT.update({8: 8, 10: 3, 11: 6, 12: 4, 13: 4, 14: 4, 15: 5, 29: 2, 30: 2,
                 31: 2, 42: 2, 60: 0, 61: 0, 65: 0, 66: 0})
+COMPACT.update({34: 2, 43: 2, 48: 1, 50: 0, 51: 0, 74: 0})
 # From these versions on, a request has a list of groups, and other formats.
 BATCHED = {
     9: (8, ("[ s N@9 E@9 [ s@8-9 U@10 [ i ] ] ] T",

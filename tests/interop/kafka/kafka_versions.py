@@ -5,6 +5,7 @@ records and topics, and the IDs of topics.
 usage: kafka_versions.py CASE BROKER [ARGUMENT]
 
 The cases are the functions in CASES.  A case prints its result, or "ok"."""
+import contextlib
 import struct
 import sys
 import time
@@ -69,6 +70,15 @@ APIS = {
         37, 3, 2,
         "topics[ name:s count:i assigned[ nodes:i* ] ] timeout:i validate:b",
         "throttle:i topics[ name:s error:h text:s? ]"),
+    "ElectLeaders": (
+        43, 2, 2, "kind:b@1 topics[ name:s parts:i* ] timeout:i",
+        "throttle:i error:h@1 topics[ name:s parts[ part:i error:h text:s? ] ]"
+    ),
+    "DescribeClientQuotas": (
+        48, 1, 1, "filters[ entity:s kind:b name:s? ] strict:b",
+        "throttle:i error:h text:s? entries[ name:s ]?"),
+    "ListConfigResources": (
+        74, 1, 0, "kinds:b*@1", "throttle:i error:h found[ name:s kind:b@1 ]"),
     "DescribeCluster": (
         60, 2, 0, "operations:b kind:b@1 fenced:b@2",
         "throttle:i error:h text:s? kind:b@1 cluster:s controller:i "
@@ -223,6 +233,86 @@ def cluster():
     expect(ask("DescribeCluster", kind=3), error=115)
 
 
+def racks():
+    """Print the racks of Metadata, which DescribeCluster must share."""
+    cluster()
+    return [b["rack"] for b in ask("Metadata")["brokers"]]
+
+
+def elections():
+    topic = create("elected", 2)
+    asked = [dict(topic, parts=[1, 2]), dict(name="missing", parts=[0])]
+    for v in each_version("ElectLeaders"):
+        expect(ask("ElectLeaders", v, kind=v % 2, topics=asked), error=0,
+               topics=[dict(name="elected", parts=[
+                   dict(part=1, error=84), dict(part=2, error=UNKNOWN_TOPIC)]),
+                   dict(name="missing", parts=[dict(error=UNKNOWN_TOPIC)])])
+        got = expect(ask("ElectLeaders", v, topics=None), error=0)
+        assert dict(name="elected", parts=[]) in got["topics"], got
+    expect(ask("ElectLeaders", kind=2, topics=asked[1:]), error=42,
+           topics=[dict(parts=[dict(error=42)])])
+
+
+def quotas():
+    user, ip = dict(entity="user", kind=2), dict(entity="ip", kind=1)
+    for v in each_version("DescribeClientQuotas"):
+        for error, filters in (
+                (0, []), (0, [ip]),
+                (0, [user, dict(entity="client-id", name="a")]),
+                (42, [user, user]), (42, [user, ip]), (42, [dict(kind=2)]),
+                (42, [dict(user, kind=0)]), (42, [dict(user, name="a")]),
+                (42, [dict(user, kind=3)]),
+                (UNSUPPORTED, [dict(user, entity="group")])):
+            expect(ask("DescribeClientQuotas", v, filters=filters),
+                   error=error, entries=[])
+
+
+def resources():
+    def found(*kinds):
+        got = expect(ask("ListConfigResources", kinds=kinds), error=0)
+        return sorted((r["kind"], r["name"]) for r in got["found"])
+
+    change = [32, "idle", [["consumer.session.timeout.ms", "50000"]]]
+    assert CLIENT.ask(33, 2, [[change], 0])[1][0][0] == 0
+    listed = ask("Metadata", topics=None)["topics"]
+    names = sorted((2, t["name"]) for t in listed)
+    assert names and found(2, 2) == names
+    assert found(32, 16, 8) == [(32, "idle")]
+    assert found() == [*names, (4, "1"), (32, "idle")]
+    expect(ask("ListConfigResources", 0), error=0, found=[])
+    for kind in 0, 1, 6, 64, -128:
+        expect(ask("ListConfigResources", kinds=[2, kind]), error=UNSUPPORTED,
+               found=[])
+
+
+def settings():
+    """Print the message for an unknown setting."""
+    def make(**configs):
+        return ask("CreateTopics", topics=[dict(
+            name="newest", count=1, replicas=1,
+            configs=[dict(name=k, value=v) for k, v in configs.items()])])
+
+    size = "max.decompressed.message.bytes"
+    expect(make(**{size: "2147483640"}), topics=[dict(error=40)])
+    expect(make(**{"a" + "\xe4" * 9000: "1"}), topics=[dict(error=40)])
+    refused = expect(make(**{"retention.days": "1"})["topics"][0], error=40)
+    given = {size: "2147483639", "errors.deadletterqueue.group.enable": "true"}
+    made = expect(make(**given)["topics"][0], error=0)
+    assert given == {c["name"]: c["value"] for c in made["configs"]
+                     if c["source"] == 1}
+    return refused["text"]
+
+
+def java():
+    """Java's consumer stops updating its metadata after a null name."""
+    software = (18, 3, 3, "name:s version:s", "")
+    with contextlib.suppress(AssertionError):  # the response has another form
+        exchange(CLIENT, software, 3, dict(name="apache-kafka-java"))
+    topic = create("java")
+    expect(delete(id=topic["id"]), error=0)
+    expect(describe(id=topic["id"], name=None), error=UNKNOWN_ID, name="")
+
+
 def factors():
     """Use a cluster with stream groups of three replicas and of one."""
     def counts(name):
@@ -353,7 +443,8 @@ def denied(uuid):
 
 
 CASES = (records, topics, cluster, factors, replaced, without_id, resumed,
-         limit, trimmed, offered, uuid_of, epoch, epochs, denied)
+         limit, trimmed, offered, uuid_of, epoch, epochs, denied, racks,
+         elections, quotas, resources, settings, java)
 
 if __name__ == "__main__":
     CLIENT = Client(sys.argv[2])

@@ -32,14 +32,14 @@ START_TEST(test_example_of_rfc_7677)
 	uint8_t secrets[SCRAM_SECRETS_LEN] = {0}, bytes[32];
 	uint8_t signature[SCRAM_KEY_MAX];
 	const struct mp_span all = mp_span(secrets, sizeof(secrets));
-	struct scram_salt salt = {.iterations = 4096};
+	struct scram_salt salt = {.len = SCRAM_SALT_LEN, .iterations = 4096};
 	char text[sizeof(SIGNATURE)] = "";
 	struct scram_final final;
 	struct mp_span proof;
 	size_t len;
 
 	ck_assert_int_eq(base64_decode(SALT, strlen(SALT), bytes, &len), 0);
-	memcpy(salt.bytes, bytes, sizeof(salt.bytes));
+	memcpy(salt.bytes, bytes, salt.len);
 	ck_assert_uint_eq(scram_derive_keys(SCRAM_SHA_256, S("pencil"), &salt,
 			      secrets + KEYS_AT),
 	    32);
@@ -142,15 +142,16 @@ salt_of(const struct auth_table *t, struct mp_span name)
 {
 	struct scram_salt salt;
 
-	ck_assert(scram_find_salt(t, name, PASSWORD_COST, &salt));
+	ck_assert(
+	    scram_find_salt(SCRAM_SHA_256, t, name, PASSWORD_COST, &salt));
 	return salt;
 }
 
 static bool
 are_same(struct scram_salt a, struct scram_salt b)
 {
-	return a.iterations == b.iterations &&
-	       memcmp(a.bytes, b.bytes, sizeof(a.bytes)) == 0;
+	return a.iterations == b.iterations && a.len == b.len &&
+	       memcmp(a.bytes, b.bytes, a.len) == 0;
 }
 
 START_TEST(test_salt_does_not_show_whether_a_user_exists)
