@@ -27,6 +27,9 @@
 static const struct rpc_method methods[] = {
     {KV "Range", {"/kv/range"}, &etcd_range_request, &etcd_range_response,
 	.call = etcd_range, .is_repeatable = true},
+    {KV "RangeStream", {NULL}, &etcd_range_request, &etcd_range_part,
+	.call = etcd_range_stream, .resume = etcd_range_stream_resume,
+	.is_stream = true, .begins_as_unary = true},
     {KV "Put", {"/kv/put"}, &etcd_put_request, &etcd_put_response,
 	.call = etcd_put},
     {KV "DeleteRange", {"/kv/deleterange"}, &etcd_delete_request,

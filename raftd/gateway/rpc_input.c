@@ -96,7 +96,7 @@ read_message(struct exchange *x)
 	if (left - RPC_PREFIX_LEN < len)
 		return 0;
 	/* The length may be wrong, and a part of a message can look valid. */
-	if (!r->method->is_stream && left - RPC_PREFIX_LEN > len) {
+	if (!x->handler->is_stream && left - RPC_PREFIX_LEN > len) {
 		rpc_end(x, GRPC_INTERNAL, "data after the message");
 		return -1;
 	}
@@ -267,6 +267,7 @@ const struct handler *
 rpc_start(struct exchange *x, const struct rpc_method *m, bool json)
 {
 	static const struct handler call = {.input = input_call,
+	    .resume = resume_method,
 	    .close = close_method,
 	    .release = free_rpc,
 	    .fail = rpc_fail,
@@ -290,5 +291,5 @@ rpc_start(struct exchange *x, const struct rpc_method *m, bool json)
 	x->is_endless = m->outlives_input;
 	x->gateway->calls.started[m - x->gateway->calls.methods]++;
 	require_leader_start(x);
-	return m->is_stream ? &stream : &call;
+	return m->is_stream && !m->begins_as_unary ? &stream : &call;
 }

@@ -2,7 +2,7 @@
  * etcd_kv.h - functions that the files of etcd's service KV share.
  *
  *	etcd_kv.c	Put, DeleteRange, Compact
- *	etcd_range.c	Range
+ *	etcd_range.c	Range, RangeStream
  *	etcd_txn.c	Txn
  *	etcd_pack.c	convert requests to raftd's format
  *	txn_duplicates.c  find keys that nested transactions can write twice

@@ -1,7 +1,7 @@
 /*
  * etcd_methods.h - the methods of etcd, which method_table.c lists.
  *
- *	etcd_kv.h		Range, Put, DeleteRange, Txn, Compact
+ *	etcd_kv.h		the service KV
  *	etcd_lease.c		leases
  *	etcd_keepalive.c	renewals of leases
  *	etcd_watch.h		watches
@@ -26,12 +26,14 @@
  * features.  The version consists only of numbers, because some clients parse
  * it.
  */
-#define ETCD_VERSION ETCD_MINOR_VERSION ".14"
-#define ETCD_MINOR_VERSION "3.6"
+#define ETCD_VERSION ETCD_MINOR_VERSION ".5"
+#define ETCD_MINOR_VERSION "3.7"
 /* etcd's versions of the cluster and of the storage always end with 0. */
 #define ETCD_CLUSTER_VERSION ETCD_MINOR_VERSION ".0"
 
 void etcd_range(struct exchange *, struct pb);
+void etcd_range_stream(struct exchange *, struct pb);
+void etcd_range_stream_resume(struct exchange *);
 void etcd_put(struct exchange *, struct pb);
 void etcd_delete(struct exchange *, struct pb);
 void etcd_txn(struct exchange *, struct pb);

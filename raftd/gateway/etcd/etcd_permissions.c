@@ -213,6 +213,7 @@ static const struct rule {
 	unsigned flags;
 } rules[] = {
     {"KV/Range", need_range, 0},
+    {"KV/RangeStream", need_range, 0},
     {"KV/Put", need_put, 0},
     {"KV/Txn", need_txn, 0},
     {"KV/DeleteRange", need_delete, 0},

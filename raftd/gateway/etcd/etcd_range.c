@@ -1,5 +1,5 @@
 /*
- * etcd_range.c - Range for etcd clients.
+ * etcd_range.c - Range and RangeStream for etcd clients.
  *
  * The gateway reads as many pages as necessary, all at the same revision.
  * raftd filters and sorts the keys if it can.  However, raftd refuses to scan a
@@ -7,6 +7,11 @@
  * these cases the gateway scans the range.  It lets raftd filter and sort each
  * slice of a large range, and merges the results.  If one page is too small for
  * the result of a slice, it reads all keys, and filters and sorts them itself.
+ *
+ * RangeStream sends each page as a part, and reads the next page when little of
+ * its output is unsent.  The last part also has the header, `more` and `count`.
+ * raftd keeps no revision for a stream.  As in etcd, a stream therefore fails
+ * if a compaction passes its revision.
  *
  * A read uses these members of struct rpc:
  *	id		offset in `answer` at which the RangeResponse begins
@@ -26,6 +31,7 @@
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/deadline.h"
 #include "raftd/gateway/grpc/map_fields.h"
+#include "raftd/gateway_common/connection.h"
 
 /* A page of raftd's method `list`. */
 struct page {
@@ -114,6 +120,11 @@ handle_error(struct exchange *x, const struct client_reply *reply, bool scans)
 {
 	struct rpc *r = rpc_of(x);
 
+	/* A stream that has sent a part cannot start again. */
+	if (x->is_started) {
+		rpc_fail(x, reply->error);
+		return;
+	}
 	if (reply->status == WIRE_TOO_LARGE && !scans)
 		begin_scan(x, true);
 	else if (scans && r->is_sliced && wire_is_older("list", reply->error))
@@ -185,25 +196,96 @@ restart_scan(struct turn *t)
 }
 
 static void
-continue_range(struct exchange *x, const struct page *p, bool scans)
+await_turn(struct exchange *x, bool scans)
 {
-	struct output_turns *turns = &x->gateway->range_turns;
+	if (deadline_enforce(x))
+		turn_wait(&x->gateway->range_turns, &rpc_of(x)->turn, x,
+		    scans ? restart_scan : restart_pages);
+	free_pages(x);
+}
+
+/* Store where the next page begins.  Return false if the call has ended. */
+static bool
+pass_page(struct exchange *x, const struct page *p)
+{
 	struct rpc *r = rpc_of(x);
 
-	/* A stream, such as Snapshot, would end without an open call. */
-	if (!r->method->is_stream && !output_fits_share(x->conn) &&
-	    !turn_take(turns, &r->turn)) {
-		if (deadline_enforce(x))
-			turn_wait(turns, &r->turn, x,
-			    scans ? restart_scan : restart_pages);
-		free_pages(x);
-		return;
-	}
 	mp_buf_reset(&r->after);
 	mp_put_raw(&r->after, p->last.p, p->last.len);
 	r->answer.failed |= r->after.failed;
-	if (rpc_count_answer(x))
+	return rpc_count_answer(x);
+}
+
+static void
+continue_range(struct exchange *x, const struct page *p, bool scans)
+{
+	/* Snapshot would end without an open call. */
+	if (!x->handler->is_stream && !output_fits_share(x->conn) &&
+	    !turn_take(&x->gateway->range_turns, &rpc_of(x)->turn))
+		await_turn(x, scans);
+	else if (pass_page(x, p))
 		query_page(x, scans);
+}
+
+static bool
+is_range_stream(const struct rpc *r)
+{
+	return r->method->response == &etcd_range_part;
+}
+
+static void
+begin_part(struct rpc *r)
+{
+	r->id = pb_begin(&r->answer, RANGE_PART_RESPONSE);
+}
+
+/*
+ * Send rpc.answer as a part.  Limit the time in which the client must read it,
+ * because other calls can keep the connection from counting as stalled.
+ */
+static void
+send_part(struct exchange *x)
+{
+	struct rpc *r = rpc_of(x);
+
+	pb_end(&r->answer, r->id);
+	if (deadline_renew(x, CONN_STALL_NS))
+		rpc_send_answer(x);
+}
+
+/*
+ * Send a page that is not the last one.  Only the first page can need a turn,
+ * because each later page replaces one that the client has read.  No stream
+ * holds a turn while it waits for its client.
+ */
+static void
+continue_stream(struct exchange *x, const struct page *p)
+{
+	struct rpc *r = rpc_of(x);
+
+	if (!x->is_started && !r->turn.is_held && !output_fits_share(x->conn)) {
+		await_turn(x, false);
+		return;
+	}
+	turn_leave(&r->turn);
+	if (!pass_page(x, p))
+		return;
+	send_part(x);
+	begin_part(r);
+	etcd_range_stream_resume(x);
+}
+
+/* Append the header to the last part, send the part, and end the call. */
+static void
+end_stream(struct exchange *x, struct mp_buf *header)
+{
+	struct rpc *r = rpc_of(x);
+
+	mp_put_raw(&r->answer, header->data, header->len);
+	r->answer.failed |= header->failed;
+	mp_buf_release(header);
+	send_part(x);
+	rpc_end(x, GRPC_OK, "");
 }
 
 static void
@@ -225,7 +307,10 @@ end_range(struct exchange *x, uint64_t total, bool more)
 		return;
 	}
 	rpc_begin(x, &b, r->now);
-	rpc_reply_answer(x, &b);
+	if (is_range_stream(r))
+		end_stream(x, &b);
+	else
+		rpc_reply_answer(x, &b);
 }
 
 /* Handle a page that raftd has filtered and sorted. */
@@ -248,6 +333,8 @@ on_page(struct exchange *x, const struct client_reply *reply)
 		end_range(x, p.total, p.more);
 	else if (f[RANGE_TARGET].n != SORT_KEY)
 		begin_scan(x, false);
+	else if (is_range_stream(r))
+		continue_stream(x, &p);
 	else
 		continue_range(x, &p, false);
 }
@@ -364,6 +451,13 @@ check_key(struct exchange *x, struct mp_span key)
 	return false;
 }
 
+static bool
+has_filters(const struct pb_field f[RANGE_FIELDS])
+{
+	return (f[RANGE_MIN_MOD].n | f[RANGE_MAX_MOD].n |
+		   f[RANGE_MIN_CREATE].n | f[RANGE_MAX_CREATE].n) != 0;
+}
+
 /* ---- single keys --------------------------------------------------------- */
 
 /*
@@ -378,10 +472,9 @@ is_simple_get(const struct pb_field f[RANGE_FIELDS])
 
 	return f[RANGE_END].bytes.len == 0 &&
 	       (f[RANGE_REVISION].n | f[RANGE_KEYS_ONLY].n |
-		   f[RANGE_COUNT_ONLY].n | f[RANGE_MIN_MOD].n |
-		   f[RANGE_MAX_MOD].n | f[RANGE_MIN_CREATE].n |
-		   f[RANGE_MAX_CREATE].n) == 0 &&
-	       !registry_is_ours(key) && memchr(key.p, '@', key.len) == NULL;
+		   f[RANGE_COUNT_ONLY].n) == 0 &&
+	       !has_filters(f) && !registry_is_ours(key) &&
+	       memchr(key.p, '@', key.len) == NULL;
 }
 
 static void
@@ -436,6 +529,48 @@ etcd_range(struct exchange *x, struct pb m)
 	if (is_simple_get(f))
 		send_simple_get(x, f);
 	else
+		query_page(x, false);
+}
+
+/* Refuse the same options as etcd, with its messages. */
+static bool
+check_stream_options(struct exchange *x, const struct pb_field f[RANGE_FIELDS])
+{
+	const uint64_t order = f[RANGE_ORDER].n, target = f[RANGE_TARGET].n;
+
+	if (order > ORDER_DESCEND || target > SORT_VALUE)
+		rpc_end(x, GRPC_INVALID_ARGUMENT,
+		    "etcdserver: invalid sort option");
+	else if (order == ORDER_DESCEND ||
+		 (order == ORDER_ASCEND && target != SORT_KEY))
+		rpc_end(x, GRPC_UNIMPLEMENTED,
+		    "RangeStream does not support custom sort orders");
+	else if (has_filters(f))
+		rpc_end(x, GRPC_UNIMPLEMENTED,
+		    "RangeStream does not support revision filters");
+	else
+		return true;
+	return false;
+}
+
+void
+etcd_range_stream(struct exchange *x, struct pb m)
+{
+	struct pb_field f[RANGE_FIELDS];
+
+	pb_fields(m, f, RANGE_FIELDS);
+	if (!check_key(x, f[RANGE_KEY].bytes) || !check_stream_options(x, f) ||
+	    !deadline_enforce(x))
+		return;
+	begin_part(rpc_of(x));
+	query_page(x, false);
+}
+
+void
+etcd_range_stream_resume(struct exchange *x)
+{
+	if (!x->out_ended && x->reply == NULL &&
+	    exchange_unsent(x) < EXCHANGE_OUT_HIGH)
 		query_page(x, false);
 }
 

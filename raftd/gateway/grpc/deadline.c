@@ -119,13 +119,42 @@ deadline_start(struct exchange *x, uint64_t ns_max, void (*cb)(void *exchange))
 	return false;
 }
 
-bool
-deadline_enforce(struct exchange *x)
+static bool
+start_or_fail(struct exchange *x, uint64_t ns_max, void (*cb)(void *exchange))
 {
-	if (deadline_start(x, UINT64_MAX, deadline_cb))
+	if (deadline_start(x, ns_max, cb))
 		return true;
 	rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
 	return false;
+}
+
+bool
+deadline_enforce(struct exchange *x)
+{
+	return start_or_fail(x, UINT64_MAX, deadline_cb);
+}
+
+/*
+ * End the call, and discard its unsent output.  That needs a reset of the
+ * stream, because a status must not follow an incomplete message.
+ */
+static void
+discard_cb(void *arg)
+{
+	struct exchange *x = arg;
+
+	deadline_cb(x);
+	if (exchange_unsent(x) == 0)
+		return;
+	exchange_free_output(x);
+	exchange_end_with_error(x);
+}
+
+bool
+deadline_renew(struct exchange *x, uint64_t ns_max)
+{
+	deadline_close(x);
+	return start_or_fail(x, ns_max, discard_cb);
 }
 
 void

@@ -32,6 +32,11 @@ bool deadline_start(
  * memory, end the call at once and return false.
  */
 bool deadline_enforce(struct exchange *);
+/*
+ * Do the same, but end the call after `ns_max` at the latest, and then also
+ * discard the output that the client has not read.  This replaces the timer.
+ */
+bool deadline_renew(struct exchange *, uint64_t ns_max);
 /* Free the timer of a call, if it has one. */
 void deadline_close(struct exchange *);
 

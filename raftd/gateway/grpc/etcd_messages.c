@@ -49,6 +49,8 @@ SCHEMA(etcd_range_request, FIELD("key", RANGE_KEY, PB_BYTES),
     FIELD("max_create_revision", RANGE_MAX_CREATE, PB_INT));
 SCHEMA(etcd_range_response, HEADER, PARTS("kvs", RANGED_KVS, kv),
     FIELD("more", RANGED_MORE, PB_BOOL), FIELD("count", RANGED_COUNT, PB_INT));
+SCHEMA(etcd_range_part,
+    PART("range_response", RANGE_PART_RESPONSE, etcd_range_response));
 
 SCHEMA(etcd_put_request, FIELD("key", PUT_KEY, PB_BYTES),
     FIELD("value", PUT_VALUE, PB_BYTES), FIELD("lease", PUT_LEASE, PB_INT),

@@ -12,6 +12,7 @@
 
 extern const struct pb_schema etcd_empty, etcd_header, etcd_header_only;
 extern const struct pb_schema etcd_range_request, etcd_range_response;
+extern const struct pb_schema etcd_range_part;
 extern const struct pb_schema etcd_put_request, etcd_put_response;
 extern const struct pb_schema etcd_delete_request, etcd_delete_response;
 extern const struct pb_schema etcd_txn_request, etcd_txn_response;
@@ -60,6 +61,7 @@ enum {
 enum { ORDER_NONE, ORDER_ASCEND, ORDER_DESCEND };
 enum { SORT_KEY, SORT_VERSION, SORT_CREATE, SORT_MOD, SORT_VALUE };
 enum { RANGED_KVS = 2, RANGED_MORE, RANGED_COUNT };
+enum { RANGE_PART_RESPONSE = 1 }; /* RangeStreamResponse */
 
 enum {
 	PUT_KEY = 1,

@@ -369,6 +369,20 @@ rpc_reply(struct exchange *x, struct mp_buf *b)
 }
 
 void
+rpc_send_answer(struct exchange *x)
+{
+	struct rpc *r = rpc_of(x);
+	struct mp_buf b = r->answer;
+
+	/* Subtract `answer` from output_bytes, because rpc_send() adds the same
+	 * bytes again. */
+	exchange_count(x, USAGE_OUTPUT, -(int64_t)r->answer_counted);
+	r->answer_counted = 0;
+	mp_buf_init(&r->answer);
+	rpc_send(x, &b);
+}
+
+void
 rpc_reply_answer(struct exchange *x, struct mp_buf *b)
 {
 	struct rpc *r = rpc_of(x);
@@ -381,13 +395,8 @@ rpc_reply_answer(struct exchange *x, struct mp_buf *b)
 		r->answer.len += b->len;
 	}
 	mp_buf_release(b);
-	*b = r->answer;
-	/* Subtract `answer` from output_bytes, because rpc_reply() adds the
-	 * same bytes again. */
-	exchange_count(x, USAGE_OUTPUT, -(int64_t)r->answer_counted);
-	r->answer_counted = 0;
-	mp_buf_init(&r->answer);
-	rpc_reply(x, b);
+	rpc_send_answer(x);
+	rpc_end(x, GRPC_OK, "");
 }
 
 void

@@ -49,6 +49,8 @@ struct rpc_method {
 	void (*resume)(struct exchange *);
 	void (*close)(struct exchange *);
 	bool is_stream;
+	/* the stream has one request, which takes its turn in call_queue.h */
+	bool begins_as_unary;
 	/* the method continues after the client has closed its sending side */
 	bool outlives_input;
 	bool is_download; /* the stream ends by itself */
@@ -144,6 +146,8 @@ void rpc_reply_or_fail(struct exchange *, struct mp_buf *, int ret);
  * return false.
  */
 bool rpc_count_answer(struct exchange *);
+/* Send rpc.answer as a message, and empty it.  More messages can follow. */
+void rpc_send_answer(struct exchange *);
 /* Append rpc.answer to this message, send the message, and end the call. */
 void rpc_reply_answer(struct exchange *, struct mp_buf *);
 /*

@@ -1,6 +1,6 @@
 #!/bin/sh
 # test_etcd_edges.sh: what etcd clients get for deadlines, metadata, alarms and
-# a lost majority, and the fields of etcd 3.6.
+# a lost majority, and the fields of etcd 3.7.
 . "$(dirname "$0")/../../common/lib.sh"
 
 etcd() { # PATH REQUEST FILTER [CURL'S ARGUMENTS]
@@ -22,22 +22,22 @@ ok "the cluster becomes healthy" raftctl -t 30s wait healthy
 at=$(gateway_of 1)
 monitor=$(raftctl -s "$(client_of 1)" status -j | jq -r .http)
 
-# ---- version 3.6 ------------------------------------------------------------
+# ---- version 3.7 ------------------------------------------------------------
 
 page "$at/version" >"$T/out"
 version=$(jq -r .etcdserver "$T/body")
 like "/version has the versions of server, cluster and storage" \
     "$(jq -c '[.etcdserver, .etcdcluster, .storage]' "$T/body")" \
-    '?"3.6.*","3.6.0","3.6.0"?'
+    '?"3.7.*","3.7.0","3.7.0"?'
 ok "Status has the same versions, no downgrade and no error" wait_for 30 \
     has_status '[.version, .storageVersion, .downgradeInfo, .errors]' \
-    "[\"$version\",\"3.6.0\",{},null]"
+    "[\"$version\",\"3.7.0\",{},null]"
 is "the size of an empty store is above 0, because etcdctl divides by it" \
     "$(etcd maintenance/status '{}' '.dbSize | tonumber > 0')" true
 page "$at/metrics" >"$T/out"
 is "the metrics have the same versions" \
     "$(sed -n 's/^etcd_[a-z]*_version{.*"\(.*\)"} 1$/\1/p' "$T/body" | xargs)" \
-    "$version 3.6"
+    "$version 3.7"
 old=$(etcd kv/put '{"key": "YQ=="}' .header.revision)
 new=$(etcd kv/put '{"key": "Yg=="}' .header.revision)
 etcd kv/range '{"key": "Yg=="}' . >"$T/out" # wait until it is applied here
@@ -46,7 +46,7 @@ is "HashKV names the revision that it has hashed" \
     etcd maintenance/hashkv '{}' .hash_revision)" "$old
 $new"
 is "each part of a snapshot has the storage version" \
-    "$(etcd maintenance/snapshot '{}' .result.version | sort -u)" 3.6.0
+    "$(etcd maintenance/snapshot '{}' .result.version | sort -u)" 3.7.0
 
 # ---- a snapshot is whole, or a requested part -------------------------------
 
