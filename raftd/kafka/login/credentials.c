@@ -136,16 +136,17 @@ merge_duplicates(struct request *r)
 	r->parts = count;
 }
 
-/* End the request, read the table, and continue with next() unless it fails. */
+/* Read the table, and continue with next() unless that fails. */
 static void
 begin(struct request *r, void (*next)(struct request *))
 {
 	struct credentials *c;
 
-	if (!field_end_request(r))
-		return;
+	/* Ignore extra bytes at the end, as Kafka does.  librdkafka 2.14 sends
+	 * the tagged fields of a change twice. */
+	field_end(r);
 	r->state = c = calloc(1, sizeof(*c));
-	if (c == NULL) {
+	if (c == NULL || r->reader.is_bad) {
 		request_reject(r);
 		return;
 	}

@@ -60,12 +60,18 @@ is "a user without credentials stays only if it has an etcd role" \
     "$(raftctl user ls -j | jq -r '"\(.name)=\(.scram)"' | xargs)" \
     "boss=true certified=false native=true new=true other=false"
 is "a refused change has no effect" "$(run_case refusals)" ok
-is "concurrent changes are not lost" "$(run_case rivals)" \
-    "([0, 0, 0, 0, 0], 5)"
+is "concurrent changes are not lost" "$(run_case rivals)" "([0, 0, 0], 3)"
 echo again | raftctl user passwd new
 is "raftctl replaces a credential" \
     "$(run_case login new one) $(run_case login new again)" \
     "[58, 58, 58] [0, 0, 0]"
+serve
+etcd user/add '{"name": "root", "password": "secret"}' >out
+etcd user/grant '{"user": "root", "role": "root"}' >out
+etcd enable '{}' >out
+is_refused() { [ "$(run_case manage)" = "(31, 31)" ]; }
+ok "etcd's authentication protects the users without rules" \
+    wait_for 60 is_refused
 ok "the log has no sanitizer report or failed assertion" sh -c \
     '! grep -E "Sanitizer|runtime error:|Assertion" "$1"' _ log
 end

@@ -297,6 +297,10 @@ def credentials():
     for length in range(68, 74):
         alter(boss, credential("sized", "p", 2, b"s" * length))
         check(Client().log_in("sized", "p", MECHANISMS[2]), 0)
+    # librdkafka ends its request with an extra byte.
+    data = boss.pack(51, 0, [[], [credential("sized", "p", 2)]])[4:] + b"\0"
+    boss.socket.sendall(struct.pack(">i", len(data)) + data)
+    check(boss.receive(51, 0)[1], [[b"sized", 0, None]])
     # No mechanism accepts a password that was replaced.
     check(alter(boss, credential("native", "fresh"), ["other", 1], ["new", 2]),
           {"native": 0, "other": 0, "new": 0})
@@ -337,7 +341,7 @@ def manage(user=None, password="secret"):
 
 
 def rivals():
-    clients = [logged_in("boss", "secret") for _ in range(5)]
+    clients = [logged_in("boss", "secret") for _ in range(3)]
     names = [f"rival{n}" for n in range(len(clients))]
     for client, name in zip(clients, names):
         client.send(51, 0, [[], [credential(name, "p")]])

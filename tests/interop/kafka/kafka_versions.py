@@ -5,13 +5,12 @@ records and topics, and the IDs of topics.
 usage: kafka_versions.py CASE BROKER [ARGUMENT]
 
 The cases are the functions in CASES.  A case prints its result, or "ok"."""
-import contextlib
 import struct
 import sys
 import time
 
 from kafka_fields import exchange, expect
-from kafka_raw import Client, pack_batch
+from kafka_raw import Client, pack_batch, put
 
 # The rows have the format of MESSAGES in kafka_fields.py.
 TOPIC = "name:s@0-12 id:U@13"
@@ -305,9 +304,10 @@ def settings():
 
 def java():
     """Java's consumer stops updating its metadata after a null name."""
-    software = (18, 3, 3, "name:s version:s", "")
-    with contextlib.suppress(AssertionError):  # the response has another form
-        exchange(CLIENT, software, 3, dict(name="apache-kafka-java"))
+    data = CLIENT.pack(18, 3)[4:] + b"\0"  # the tags of the header
+    data += put("ss", ["apache-kafka-java", "4.4.0"], compact=True)
+    CLIENT.socket.sendall(struct.pack(">i", len(data)) + data)
+    CLIENT.answer()
     topic = create("java")
     expect(delete(id=topic["id"]), error=0)
     expect(describe(id=topic["id"], name=None), error=UNKNOWN_ID, name="")
