@@ -58,11 +58,10 @@ add_to_guard(struct frame *f, const struct access_verdict *v,
 	return WIRE_OK;
 }
 
-static bool
-is_about_users(const struct frame *f)
+bool
+decide_is_about_users(struct mp_span method)
 {
-	return mp_span_eq(f->method, USERS_GET) ||
-	       mp_span_eq(f->method, USERS_PUT);
+	return mp_span_eq(method, USERS_GET) || mp_span_eq(method, USERS_PUT);
 }
 
 /*
@@ -129,7 +128,8 @@ finish_decision(const struct host *h, const struct sender *s, struct frame *f,
 	if (mp_span_eq(f->method, "access.set"))
 		return check_new_rules(h, s, f, &d->why);
 	/* The host does not know these methods, so only admins get here. */
-	return is_about_users(f) ? name_table(f, room, d) : WIRE_OK;
+	return decide_is_about_users(f->method) ? name_table(f, room, d)
+						: WIRE_OK;
 }
 
 enum wire_status

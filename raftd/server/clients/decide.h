@@ -32,6 +32,8 @@ struct decision {
  * access.rules and access.denied.
  */
 bool decide_is_server(const struct sender *);
+/* Return true for the methods that read and write the table of users. */
+bool decide_is_about_users(struct mp_span method);
 
 /*
  * Check a request against the sender's rights.  Return WIRE_OK if the caller

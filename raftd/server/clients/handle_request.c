@@ -170,7 +170,7 @@ log_admin(struct conn *c, struct mp_span name)
 
 /* Describe the client of a connection.  Return false if out of memory. */
 static inline bool
-get_sender(struct conn *c, struct sender *s)
+get_sender(struct conn *c, struct mp_span method, struct sender *s)
 {
 	const struct service_options *opt = &c->service->opt;
 
@@ -179,10 +179,11 @@ get_sender(struct conn *c, struct sender *s)
 		return true;
 	if (c->grants == NULL || c->grants_version != opt->access_version) {
 		identify_client(c);
-		/* raftd-kafka names its clients only in stream groups. */
+		/* In group 1, raftd-kafka names its clients only to manage
+		 * users.  The other clients there are those of etcd. */
 		if (access_select(opt->access, c->who,
-			c->represents && opt->group == HOST_GROUP_DEFAULT) ==
-		    NULL)
+			c->represents && opt->group == HOST_GROUP_DEFAULT &&
+			    !decide_is_about_users(method)) == NULL)
 			return true;
 		access_grants_free(c->grants);
 		c->grants = access_grants_new(
@@ -203,7 +204,7 @@ is_allowed(
 	struct decision d;
 	enum wire_status st;
 
-	if (get_sender(c, &sender))
+	if (get_sender(c, f->method, &sender))
 		st = decide_request(s->host, &sender, f, room, &d);
 	else
 		st = kvargs_fail(&d.why, WIRE_BUSY, "out of memory");
@@ -229,7 +230,7 @@ conn_may_continue(uint64_t client, struct mp_span method, struct mp_span params,
 	/* The lookup of a group is the server's own request. */
 	if (c == NULL || c->wanted_group != NULL)
 		return true;
-	return get_sender(c, &sender) &&
+	return get_sender(c, method, &sender) &&
 	       decide_may_continue(c->service->host, &sender, method, params);
 }
 
@@ -251,7 +252,7 @@ await_rules(struct conn *c, const struct frame *f)
 {
 	struct sender sender;
 
-	if (!get_sender(c, &sender) ||
+	if (!get_sender(c, f->method, &sender) ||
 	    !access_needs_rules(sender.grants, f->method))
 		return false;
 	if (c->rules_ns == 0)

@@ -72,6 +72,9 @@ etcd enable '{}' >out
 is_refused() { [ "$(run_case manage)" = "(31, 31)" ]; }
 ok "etcd's authentication protects the users without rules" \
     wait_for 60 is_refused
+serve --kafka-login
+is "only a login with the role root can then manage users" \
+    "$(run_case manage root) $(run_case manage boss)" "(0, 0) (31, 31)"
 ok "the log has no sanitizer report or failed assertion" sh -c \
     '! grep -E "Sanitizer|runtime error:|Assertion" "$1"' _ log
 end
