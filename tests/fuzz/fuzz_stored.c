@@ -239,12 +239,16 @@ check_piece(const struct stored_batch *piece, void *ctx)
 }
 
 static int
-check_record(void *ctx, uint64_t place, int64_t time, struct mp_span value)
+check_record(
+    void *ctx, uint64_t place, int64_t time, const struct batch_record *r)
 {
 	const struct stored_batch *source = ctx;
+	struct mp_cur at;
 
-	(void)time, (void)value;
+	(void)time;
 	assert(place < source->count);
+	for (uint32_t n = batch_count_headers(r, &at); n > 0; n--)
+		assert(batch_next_header(&at).name.p != NULL);
 	return 0;
 }
 

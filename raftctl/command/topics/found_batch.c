@@ -13,14 +13,15 @@ struct search {
 };
 
 static int
-note_record_cb(void *ctx, uint64_t place, int64_t time, struct mp_span value)
+note_record_cb(
+    void *ctx, uint64_t place, int64_t time, const struct batch_record *record)
 {
 	const struct search *s = ctx;
 	struct found_batch *b = s->batch;
 	const struct found_record r = {
 	    true, b->offset + place, time > 0 ? (uint64_t)time : b->time};
 
-	(void)value;
+	(void)record;
 	if (r.offset < s->next) {
 		b->before = r;
 		return -1;

@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "raftctl/lib/kafka/batch_reader.h"
 #include "raftctl/lib/program/module.h"
 #include "raftctl/lib/unpack/unpack.h"
 
@@ -68,8 +67,7 @@ read_kafka_batch(
 	for (uint32_t i = 0; i < b.count && result == -1; i++) {
 		(void)batch_parse_record(&c, b.first_time, &r);
 		result = each(ctx, b.count == offsets ? i : (uint64_t)r.place,
-		    batch_record_time(&b, &r),
-		    r.value.p != NULL ? r.value : mp_span("", 0));
+		    batch_record_time(&b, &r), &r);
 		result = result < 0 ? -1 : result;
 	}
 	mp_buf_release(&plain);

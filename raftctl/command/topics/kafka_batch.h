@@ -9,6 +9,7 @@
 
 #include <stdint.h>
 
+#include "raftctl/lib/kafka/batch_reader.h"
 #include "raftctl/lib/wire/mp.h"
 
 /*
@@ -23,7 +24,7 @@
  * offsets in the records without a check.
  */
 typedef int (*kafka_record_fn)(
-    void *ctx, uint64_t place, int64_t time, struct mp_span value);
+    void *ctx, uint64_t place, int64_t time, const struct batch_record *);
 int read_kafka_batch(
     struct mp_span data, uint64_t offsets, kafka_record_fn, void *ctx);
 

@@ -19,44 +19,85 @@
 
 /* Results that are printed before the position is stored; the length of one. */
 #define UNSAVED_LEN_MAX (1u << 20)
+#define KEY_MAX 512
+#define DIGITS_MAX 21 /* of an offset, with the NUL */
 
 struct entry {
 	uint64_t offset, time;
 	uint64_t own_time; /* in a batch of Kafka; 0: unknown */
 	struct mp_span value;
+	const struct batch_record *kafka; /* NULL: not from a batch */
 };
 
 /*
  * Build the key TOPIC/OFFSET, so that a stream record has the same fields as an
- * entry in a key-value group.
+ * entry in a key-value group.  Return its offset.  snprintf(3) would take a
+ * tenth of the time for a record.
  */
-static void
-print_record_key(char key[512], const struct tail *t, uint64_t offset)
+static const char *
+print_record_key(char key[KEY_MAX], const struct tail *t, uint64_t offset)
 {
-	(void)snprintf(key, 512, "%s/%" PRIu64, t->options->topic, offset);
+	const char *topic = t->options->topic;
+	char digits[DIGITS_MAX] = "", *id;
+	size_t at = sizeof(digits) - 1;
+
+	do
+		digits[--at] = (char)('0' + offset % 10);
+	while ((offset /= 10) > 0);
+	id = mempcpy(key, topic, strnlen(topic, KEY_MAX - DIGITS_MAX - 1));
+	*id++ = '/';
+	return memcpy(id, digits + at, sizeof(digits) - at);
 }
 
 static void
-print_record(const struct tail *t, const struct part *p, const struct entry *e)
+put_bytes_or_nil(struct mp_buf *b, const char *name, struct mp_span s)
+{
+	if (s.p != NULL)
+		mp_put_kv_bin(b, name, s.p, s.len);
+	else
+		mp_put_kv_nil(b, name);
+}
+
+/* Append three keys with the parts that only a Kafka record can have. */
+static void
+put_kafka_parts(struct mp_buf *b, const struct batch_record *r)
+{
+	struct mp_cur at = {};
+	uint32_t count = r != NULL ? batch_count_headers(r, &at) : 0;
+
+	put_bytes_or_nil(b, "kafka_key", r != NULL ? r->key : mp_span(NULL, 0));
+	mp_put_kv_bool(b, "tombstone", r != NULL && r->value.p == NULL);
+	mp_put_str(b, "headers");
+	mp_put_array(b, count);
+	for (; count > 0; count--) {
+		const struct batch_header h = batch_next_header(&at);
+
+		mp_put_map(b, 2);
+		put_bytes_or_nil(b, "name", h.name);
+		put_bytes_or_nil(b, "value", h.value);
+	}
+}
+
+static void
+print_record(struct tail *t, const struct part *p, const struct entry *e)
 {
 	const char *topic = t->options->topic;
-	struct mp_buf b = {0};
-	char id[24], key[512];
+	struct mp_buf *b = &t->record;
+	char key[KEY_MAX];
 
-	(void)snprintf(id, sizeof(id), "%" PRIu64, e->offset);
-	print_record_key(key, t, e->offset);
-	mp_put_map(&b, 9);
-	mp_put_kv_str(&b, "id", id);
-	mp_put_kv_u64(&b, "rev", e->offset);
-	mp_put_kv_u64(&b, "partition", p->number);
-	mp_put_kv_u64(&b, "offset", e->offset);
-	mp_put_kv_u64(&b, "time", e->time);
-	mp_put_kv_u64(&b, "group", cli_group(t->cli));
-	mp_put_kv_bin(&b, "key", key, strlen(key));
-	mp_put_kv_bin(&b, "topic", topic, strlen(topic));
-	mp_put_kv_bin(&b, "value", e->value.p, e->value.len);
-	cli_print_packed(t->cli, &b);
-	mp_buf_release(&b);
+	mp_buf_reset(b);
+	mp_put_map(b, 12);
+	mp_put_kv_str(b, "id", print_record_key(key, t, e->offset));
+	mp_put_kv_u64(b, "rev", e->offset);
+	mp_put_kv_u64(b, "partition", p->number);
+	mp_put_kv_u64(b, "offset", e->offset);
+	mp_put_kv_u64(b, "time", e->time);
+	mp_put_kv_u64(b, "group", cli_group(t->cli));
+	mp_put_kv_bin(b, "key", key, strlen(key));
+	mp_put_kv_bin(b, "topic", topic, strlen(topic));
+	mp_put_kv_bin(b, "value", e->value.p, e->value.len);
+	put_kafka_parts(b, e->kafka);
+	cli_print_packed(t->cli, b);
 }
 
 /*
@@ -68,11 +109,11 @@ run_record_handler(struct tail *t, const struct part *p, const struct entry *e)
 	json_t *event = json_pack(
 	    "{s:s, s:I}", "type", "put", "rev", (json_int_t)e->offset);
 	struct mp_buf b;
-	char key[512];
+	char key[KEY_MAX];
 	int status;
 
 	(void)p;
-	print_record_key(key, t, e->offset);
+	(void)print_record_key(key, t, e->offset);
 	mp_buf_init(&b);
 	mp_put_map(&b, 2);
 	mp_put_kv_bin(&b, "key", key, strlen(key));
@@ -125,7 +166,7 @@ process_record(struct tail *t, struct part *p, const struct entry *e)
 }
 
 /* A record batch that a Kafka client has written. */
-struct batch {
+struct batch_walk {
 	struct tail *tail;
 	struct part *part;
 	struct entry entry;
@@ -135,12 +176,13 @@ struct batch {
 
 static int
 process_batched_record(
-    void *ctx, uint64_t place, int64_t time, struct mp_span value)
+    void *ctx, uint64_t place, int64_t time, const struct batch_record *r)
 {
-	struct batch *b = ctx;
+	struct batch_walk *b = ctx;
 
 	b->entry.offset = b->offset + place;
-	b->entry.value = value;
+	b->entry.value = r->value.p != NULL ? r->value : mp_span("", 0);
+	b->entry.kafka = r;
 	b->entry.own_time = time > 0 ? (uint64_t)time : 0;
 	if (b->is_compacted && time > 0) {
 		b->entry.time = (uint64_t)time;
@@ -166,7 +208,7 @@ process_entry(struct tail *t, struct part *p, struct mp_map *m)
 	    mp_get_u64(m, "time", &e.time) < 0)
 		return tail_fail_bad_response(t);
 	if (mp_get_bytes(m, "data", &e.value, SIZE_MAX) == 0) {
-		struct batch b = {t, p, e, e.offset, false};
+		struct batch_walk b = {t, p, e, e.offset, false};
 
 		(void)mp_opt_bool(m, "compacted", &b.is_compacted);
 		if (!is_aborted)
@@ -523,6 +565,7 @@ tail_stream(const struct stream_tail_options *options)
 		status = read_parts(&t);
 	tail_end_waits(&t);
 	free(t.part);
+	mp_buf_release(&t.record);
 	mp_buf_release(&t.other_offsets);
 	mp_buf_release(&t.other_origins);
 	watch_raise_signal(&t.watch);

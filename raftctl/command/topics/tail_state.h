@@ -57,6 +57,7 @@ struct tail {
 	size_t parts, part_cap;
 	/* With -p, the lines of the cursor file for other partitions. */
 	struct mp_buf other_offsets, other_origins;
+	struct mp_buf record;	 /* reused for each printed record */
 	struct event_base *base; /* of all connections, or NULL */
 	struct group_wait wait[PARTITION_GROUPS_MAX];
 	uint64_t routed_ms;    /* last route_refresh(), as mono_ms() */

@@ -108,10 +108,10 @@ read_varbytes(struct mp_cur *c, bool is_strict, struct mp_span *out)
 	return true;
 }
 
-/* Read a record up to its value.  Store the rest of the record in *headers. */
+/* Read a record, but do not check its headers. */
 static inline bool
 read_record(struct mp_cur *c, int64_t first_time, bool is_strict,
-    struct batch_record *out, struct mp_cur *headers)
+    struct batch_record *out)
 {
 	struct mp_span record;
 	struct mp_cur r;
@@ -127,21 +127,27 @@ read_record(struct mp_cur *c, int64_t first_time, bool is_strict,
 	if (!read_varbytes(&r, is_strict, &out->key) ||
 	    !read_varbytes(&r, is_strict, &out->value))
 		return false;
-	*headers = r;
+	out->headers = mp_span(r.p, (size_t)(r.end - r.p));
 	return true;
+}
+
+static inline bool
+read_header(struct mp_cur *c, bool is_strict, struct batch_header *out)
+{
+	return read_varbytes(c, is_strict, &out->name) && out->name.p != NULL &&
+	       read_varbytes(c, is_strict, &out->value);
 }
 
 static bool
 are_headers_valid(struct mp_cur c)
 {
-	struct mp_span name, value;
+	struct batch_header h;
 	int64_t count;
 
 	if (!read_number(&c, true, &count) || count < 0 || count > INT32_MAX)
 		return false;
 	for (; count > 0; count--)
-		if (!read_varbytes(&c, true, &name) || name.p == NULL ||
-		    !read_varbytes(&c, true, &value))
+		if (!read_header(&c, true, &h))
 			return false;
 	return c.p == c.end;
 }
@@ -150,18 +156,38 @@ bool
 batch_parse_record(
     struct mp_cur *c, int64_t first_time, struct batch_record *out)
 {
-	struct mp_cur headers;
-
-	return read_record(c, first_time, false, out, &headers);
+	return read_record(c, first_time, false, out);
 }
 
 bool
 batch_parse_strict_record(
     struct mp_cur *c, int64_t first_time, struct batch_record *out)
 {
-	struct mp_cur headers;
+	return read_record(c, first_time, true, out) && out->place >= 0 &&
+	       out->place <= INT32_MAX &&
+	       are_headers_valid(mp_cur_span(out->headers));
+}
 
-	return read_record(c, first_time, true, out, &headers) &&
-	       out->place >= 0 && out->place <= INT32_MAX &&
-	       are_headers_valid(headers);
+uint32_t
+batch_count_headers(const struct batch_record *r, struct mp_cur *first)
+{
+	struct mp_cur c = mp_cur_span(r->headers);
+	struct batch_header h;
+	int64_t claimed = 0;
+	uint32_t count = 0;
+
+	(void)read_varint(&c, &claimed);
+	*first = c;
+	while (count < claimed && read_header(&c, false, &h))
+		count++;
+	return count;
+}
+
+struct batch_header
+batch_next_header(struct mp_cur *c)
+{
+	struct batch_header h = {};
+
+	(void)read_header(c, false, &h);
+	return h;
 }

@@ -75,6 +75,11 @@ struct batch_record {
 	int64_t time;
 	struct mp_span key, value; /* p is NULL for null */
 	struct mp_span content;	   /* key, value and headers, as encoded */
+	struct mp_span headers;	   /* the rest after the value */
+};
+
+struct batch_header {
+	struct mp_span name, value; /* value.p is NULL for null */
 };
 
 /* Return the time that a consumer sees for a record of the batch. */
@@ -103,5 +108,11 @@ bool batch_parse_record(
     struct mp_cur *, int64_t first_time, struct batch_record *);
 bool batch_parse_strict_record(
     struct mp_cur *, int64_t first_time, struct batch_record *);
+/*
+ * Return the number of a record's headers, without a damaged one and those
+ * after it.  Set *first for as many calls of batch_next_header().
+ */
+uint32_t batch_count_headers(const struct batch_record *, struct mp_cur *first);
+struct batch_header batch_next_header(struct mp_cur *);
 
 #endif

@@ -341,21 +341,26 @@ dump_line(const json_t *j)
 static void
 print_escaped(const char *s, size_t len)
 {
+	size_t from = 0;
 	char buf[8];
 
 	for (size_t i = 0; i < len; i++) {
 		unsigned char c = (unsigned char)s[i];
 
+		if (c >= 0x20 && c != 0x7f && c != '\\')
+			continue;
+		output_bytes(s + from, i - from);
+		from = i + 1;
 		if (c == '\\')
 			output_text("\\\\");
 		else if (c == '\n')
 			output_text("\\n");
-		else if (c < 0x20 || c == 0x7f) {
+		else {
 			(void)snprintf(buf, sizeof(buf), "\\x%02x", c);
 			output_text(buf);
-		} else
-			output_bytes(&s[i], 1);
+		}
 	}
+	output_bytes(s + from, len - from);
 }
 
 static void

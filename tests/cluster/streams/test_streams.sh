@@ -89,17 +89,22 @@ must_fail "tail -f from an offset beyond the end exits with 64" 64 \
     timeout 20 raftctl tail -f --from 1000 work
 
 # Append a batch in the format of a Kafka client, with the records "one" and
-# "two".
+# "two".  A second batch has keys, headers and a tombstone.
 raftctl append kafka zero
+raftctl append keyed zero
 PYTHONPATH=$top/tests/common "$python" -B - "$(client_of "$(leader)")" \
     >"$T/answer" <<'EOF'
 import msgpack, rpc, struct, sys
-def record(place, value):
-    rest = bytes([0, 0, 2 * place, 1, 2 * len(value)]) + value + b"\0"
-    return bytes([2 * len(rest)]) + rest
-records = record(0, b"one") + record(1, b"two")
-batch = struct.pack(">qiibIhiqqqhii", 0, 49 + len(records), 0, 2, 0, 0, 1,
-    0, 0, -1, -1, -1, 2) + records
+def sized(data):
+    return b"\1" if data is None else bytes([2 * len(data)]) + data
+def record(place, value, key=None, headers=(), missing=0):
+    return sized(bytes([0, 0, 2 * place]) + sized(key) + sized(value) +
+        bytes([2 * (len(headers) + missing)]) +
+        b"".join(sized(name) + sized(text) for name, text in headers))
+def batch(*records):
+    data = b"".join(records)
+    return struct.pack(">qiibIhiqqqhii", 0, 49 + len(data), 0, 2, 0, 0,
+        len(records) - 1, 0, 0, -1, -1, -1, len(records)) + data
 peer = rpc.connect(sys.argv[1], 20)
 unpacker = msgpack.Unpacker(raw=False)
 def call(method, *params):
@@ -109,11 +114,33 @@ def call(method, *params):
             return answer[2:]
         unpacker.feed(peer.recv(65536))
 call("hello", {"group": "logs"})
-print(call("stream.append", "kafka", 0, batch, {"count": 2}))
+print(call("stream.append", "kafka", 0,
+    batch(record(0, b"one"), record(1, b"two")), {"count": 2}))
+print(call("stream.append", "keyed", 0, batch(
+    record(0, b"", b"", [(b"h", b"1"), (b"h", None), (b"\xfe", b"\xff")]),
+    record(1, None, b"\xff\0"),
+    record(2, b"v", b"k", [(b"h", b"")], missing=1)), {"count": 3}))
 EOF
 is "tail prints the records of a Kafka client" \
     "$(raftctl tail -j kafka | jq -c '[.offset, .value]' | tr '\n' ' ')" \
     '[0,"zero"] [1,"one"] [2,"two"] '
+parts() { # TAIL-ARGUMENT...
+	raftctl tail -j "$@" |
+	    jq -c 'del(.id, .rev, .group, .topic, .partition, .offset, .time)'
+}
+is "tail -j keeps each header, and tells empty from null" \
+    "$(parts --from 1 --count 1 keyed)" \
+    '{"key":"keyed/1","value":"","kafka_key":"","tombstone":false,"headers":[{"name":"h","value":"1"},{"name":"h","value":null},{"name_b64":"/g==","value_b64":"/w=="}]}'
+is "it marks a tombstone, and encodes a binary key" \
+    "$(parts --from 2 --count 1 keyed)" \
+    '{"key":"keyed/2","value":"","kafka_key_b64":"/wA=","tombstone":true,"headers":[]}'
+is "it prints the headers before a damaged one" "$(parts -n 1 keyed)" \
+    '{"key":"keyed/3","value":"v","kafka_key":"k","tombstone":false,"headers":[{"name":"h","value":""}]}'
+is "the format fields has them, too" \
+    "$(raftctl tail -o fields -n 1 keyed | tail -n 3 | tr '\n' ' ')" \
+    'kafka_key=k tombstone=false headers=[{"name":"h","value":""}] '
+is "a plain record has the same fields" "$(parts --all --count 1 kafka)" \
+    '{"key":"kafka/0","value":"zero","kafka_key":null,"tombstone":false,"headers":[]}'
 note "$(cat "$T/answer")"
 
 must_fail "put into a stream group exits with 76" 76 raftctl put k v

@@ -34,8 +34,11 @@ make_batch(uint8_t codec, const void *content, size_t len)
 }
 
 static int
-add_record(void *ctx, uint64_t place, int64_t time, struct mp_span value)
+add_record(
+    void *ctx, uint64_t place, int64_t time, const struct batch_record *r)
 {
+	const struct mp_span value =
+	    r->value.p != NULL ? r->value : mp_span("", 0);
 	size_t len = strlen(seen);
 
 	(void)ctx, (void)time;
