@@ -305,12 +305,15 @@ static void
 inbound_read_cb(evutil_socket_t fd, short what, void *arg)
 {
 	struct inbound *in = arg;
+	struct link *p = find_link(in->peers, in->id);
 	size_t room;
 	int ret, i;
 
 	(void)fd;
 	(void)what;
 	in->has_input = true;
+	if (p != NULL && p->inbound == in)
+		p->report.is_heard = true;
 	for (i = 0; i < PEER_READS_MAX; i++) {
 		ret = chan_read(&in->chan, &room);
 		if (ret < 0) {

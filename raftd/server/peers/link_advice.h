@@ -19,7 +19,7 @@
 
 /* Facts about a failed attempt that narrow down its cause. */
 enum link_fact {
-	LINK_PEER_RUNS = 1,	/* the member is connected to this server */
+	LINK_PEER_RUNS = 1,	/* the member sends to this server */
 	LINK_NAME_LOOPBACK = 2, /* its host name has a loopback address */
 	LINK_OTHER_GROUP = 4,	/* the link belongs to a group other than 1 */
 };

@@ -84,14 +84,14 @@ link_report_inbound(struct link_report *r, bool has_inbound)
 {
 	if (r->has_inbound != has_inbound)
 		r->changed_ns = boot_ns();
-	r->has_inbound = has_inbound;
+	r->has_inbound = r->is_heard = has_inbound;
 }
 
 static const char *
 get_advice(const struct link_report *r, const struct link_failure *f)
 {
 	return link_advice(f->cause,
-	    get_group_facts(r->group) | (r->has_inbound ? LINK_PEER_RUNS : 0) |
+	    get_group_facts(r->group) | (r->is_heard ? LINK_PEER_RUNS : 0) |
 		(f->is_loopback ? LINK_NAME_LOOPBACK : 0));
 }
 
@@ -111,7 +111,7 @@ link_report_failure(struct link_report *r, bool is_second,
 	    net_sock_is_loopback(resolved) && !net_addr_is_local(addr);
 	(void)log_quote(quoted, sizeof(quoted), f->cause);
 	if (r->is_up) {
-		r->is_up = false;
+		r->is_up = r->is_heard = false;
 		r->changed_ns = boot_ns();
 		log_event(HOST_INFO,
 		    "event=link.down peer=%llu address=%s cause=%s",

@@ -36,8 +36,11 @@ struct link_failure {
 struct link_report {
 	uint64_t id;
 	uint32_t group;
-	bool is_up;	     /* this server is connected to the member */
-	bool has_inbound;    /* the member is connected to this server */
+	bool is_up;	  /* this server is connected to the member */
+	bool has_inbound; /* the member is connected to this server */
+	/* That connection has had input since this server's own has failed.
+	 * After a power loss, it stays open but silent. */
+	bool is_heard;
 	uint64_t changed_ns; /* last change of is_up or has_inbound */
 	struct link_failure failure[2]; /* one for each possible address */
 	struct log_recent logged;

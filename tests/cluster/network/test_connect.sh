@@ -106,6 +106,14 @@ if [ -z "$firewall" ]; then
 	named "the server with the firewall misses a connection" 4 \
 	    'member 1: .*does not connect back to 127.0.0.4:7001; .*firewall'
 	stop
+	# A machine without power does not close its connections.
+	member 2 good
+	wait_for 30 says 1 'member 2: server 1 is connected'
+	iptables -w 10 -A INPUT -s 127.0.0.2 -j DROP
+	stop
+	named "status does not claim that a dead machine runs" 1 \
+	    'member 2: .*time.*; check that the machine is up'
+	iptables -w 10 -D INPUT -s 127.0.0.2 -j DROP
 else
 	skip "status names a firewall" "needs $firewall"
 fi
