@@ -102,21 +102,49 @@ parse_watch_option(struct cli *cli, int option, struct watch *w)
 	return -1;
 }
 
+static const struct output_column columns[] = {
+    {"TYPE", "type"},
+    {"REV", "rev"},
+    {"KEY", "key"},
+    {"VALUE", "value"},
+    {0},
+};
+
+struct printer {
+	struct watch watch; /* must be first */
+	struct output_table table;
+};
+
+/* Begin the table of all events, with room for the usual later rows. */
+static void
+begin_table(struct output_table *t, enum output_format format)
+{
+	output_begin(t, format, columns);
+	t->width[0] = strlen("progress");
+	t->width[1] = 7;
+	t->width[2] = 20;
+}
+
+/* Print a row with all cells, because a new column would repeat the titles. */
+static void
+print_text_row(struct output_table *t, json_t *event)
+{
+	json_t *row = json_pack("{s:n}", "value");
+
+	(void)json_object_update(row, event);
+	output_record(t, row);
+	output_print_rows(t);
+}
+
 static int
 print_event(struct watch *w, json_t *event)
 {
-	static const struct output_column columns[] = {
-	    {"TYPE", "type"},
-	    {"REV", "rev"},
-	    {"KEY", "key"},
-	    {"VALUE", "value"},
-	    {0},
-	};
+	struct output_table *t = &((struct printer *)w)->table;
 
-	cli_print_record(w->cli, json_incref(event),
-	    w->cli->format == OUTPUT_JSON || w->cli->format == OUTPUT_FIELDS
-		? NULL
-		: columns);
+	if (t->format == OUTPUT_TEXT)
+		print_text_row(t, event);
+	else
+		cli_print_record(w->cli, json_incref(event), columns);
 	return output_flush() ? -1 : 0;
 }
 
@@ -150,14 +178,15 @@ write_event(const struct watch *w, json_t *event, FILE *f)
 int
 cmd_watch(struct cli *cli, int argc, char **argv)
 {
-	struct watch w = {.cli = cli,
-	    .left = UINT64_MAX,
-	    .handle_change = print_event,
-	    .write_input = write_event};
+	struct printer p = {.watch = {.cli = cli,
+				.left = UINT64_MAX,
+				.handle_change = print_event,
+				.write_input = write_event}};
+	struct watch *w = &p.watch;
 	int option, status, lock;
 
 	while ((option = cli_next_option(cli, argc, argv)) >= 0) {
-		status = parse_watch_option(cli, option, &w);
+		status = parse_watch_option(cli, option, w);
 		if (status >= 0)
 			return status;
 	}
@@ -165,25 +194,27 @@ cmd_watch(struct cli *cli, int argc, char **argv)
 		return cli->status;
 	if (optind == argc)
 		return cli_usage(cli, "no key given");
-	w.key = argv[optind++];
-	status = cli_read_command(cli, argc, argv, optind, &w.handler);
+	w->key = argv[optind++];
+	status = cli_read_command(cli, argc, argv, optind, &w->handler);
 	if (status >= 0)
 		return status;
 	/* A handler that stayed behind would be repeated forever. */
-	if (w.handler != NULL)
+	if (w->handler != NULL)
 		home_require_movable();
-	if (w.key[0] == '\0' && !w.prefix)
+	if (w->key[0] == '\0' && !w->prefix)
 		return cli_usage(cli, "an empty key requires --prefix");
-	if (w.settle_ms != 0 && w.handler == NULL)
+	if (w->settle_ms != 0 && w->handler == NULL)
 		return cli_usage(cli, "--settle requires a command after '--'");
-	if (w.stall_ms != 0 && w.stall_ms <= w.settle_ms)
+	if (w->stall_ms != 0 && w->stall_ms <= w->settle_ms)
 		return cli_usage(cli, "--stall must be longer than --settle");
 	if (cli->format == OUTPUT_JSON ||
 	    (cli->format == OUTPUT_DEFAULT && !isatty(STDOUT_FILENO)))
-		w.print_change = print_json_change;
-	status = lock_cursor_file(cli, w.cursor, &lock);
+		w->print_change = print_json_change;
+	status = lock_cursor_file(cli, w->cursor, &lock);
+	begin_table(&p.table, cli->format);
 	if (status < 0)
-		status = watch_run(&w);
+		status = watch_run(w);
+	output_drop(&p.table);
 	unlock_cursor_file(lock);
 	return status;
 }

@@ -25,6 +25,13 @@ is "watch --since prints the changes after a revision" \
     "$(events "$T/w" | tr '\n' ';')" 'put p/2 v2;put p/3 v3;delete p/2 -;'
 is "a delete event has the previous value" \
     "$(jq -r 'select(.type == "delete").prev.value' "$T/w")" v2
+is "text has all titles, even if the first event lacks a cell" \
+    "$(raftctl watch -o text --prefix --since "$rev" --count 1 p/ | xargs)" \
+    "TYPE REV KEY VALUE delete $((rev + 1)) p/2 -"
+raftctl watch -o text --prefix --since 1 --count 3 p/ >"$T/text"
+is "the later rows have no titles, and are aligned" \
+    "$(awk '{ print $1, index($0, $3) }' "$T/text" | xargs)" \
+    "TYPE 20 put 20 put 20 delete 20"
 is "an event has the expected keys" "$(head -n 1 "$T/w" | jq -c keys)" \
     '["create_rev","group","key","lease","prev","rev","type","value","version"]'
 raftctl watch -j --since 0 --once q >"$T/w"
