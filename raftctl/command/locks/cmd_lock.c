@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "raftctl/cli/hidden_options.h"
 #include "raftctl/command/locks/commands.h"
@@ -191,6 +192,15 @@ is_address(const char *name)
 		   inet_pton(AF_INET, host, &ip) == 1);
 }
 
+/* Return true if a person has probably tried to list the locks. */
+static bool
+looks_like_listing(const struct lock_options *o)
+{
+	return o->command == NULL &&
+	       (strcmp(o->name, "ls") == 0 || strcmp(o->name, "list") == 0) &&
+	       isatty(STDOUT_FILENO) && isatty(STDERR_FILENO);
+}
+
 int
 cmd_lock(struct cli *cli, int argc, char **argv)
 {
@@ -225,5 +235,10 @@ cmd_lock(struct cli *cli, int argc, char **argv)
 	if (cli->hiding == &cmd_lock_options[SHARED] && is_address(o.name))
 		cli_warn(cli, "'%.100s' is used as the name of the lock%s",
 		    o.name, hidden_explain(cli));
+	if (looks_like_listing(&o))
+		cli_warn(cli,
+		    "taking the lock '%s' until Ctrl-C; to list the locks, run "
+		    "'raftctl lock --list'",
+		    o.name);
 	return run_with_lock(cli, &o);
 }

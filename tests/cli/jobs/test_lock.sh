@@ -20,6 +20,18 @@ like "the command has the lease of the lock in its environment" \
     "$(sed -n 's/RAFT_LOCK_LEASE=//p' "$T/env")" '[1-9]*'
 is "the command has its own process group" "$(raftctl lock m -- sh -c \
     'test "$(ps -o pgid= -p $$ | tr -d " ")" = $$ && echo own')" own
+if script -qec 'test -t 1' /dev/null >/dev/null; then
+	# The hint comes before any request.
+	on_terminal() { # ARGUMENTS
+		script -qc "raftctl -s unix:$T/none -t 100ms lock $1" /dev/null \
+		    </dev/null | grep -c 'lock --list'
+	}
+	is "lock ls names --list on a terminal" "$(on_terminal ls)" 1
+	is "it does not with a command, another name, or for a script" \
+	    "$(on_terminal 'ls -- true')$(on_terminal lsb)$(on_terminal 'ls | cat')" 000
+else
+	skip "lock ls on a terminal" "script(1) has no terminal"
+fi
 is "the lock is free after its command" "$(raftctl lock --list)" ""
 must_fail "lock with a missing command exits with 127" 127 \
     raftctl lock m -- "$T/none"
