@@ -26,7 +26,7 @@ static const struct program_option report_options[] = {
     [OPT_OUTPUT] = {"output", 'o', "FILE",
 	"write a page to FILE or '-'; default: print text"},
     [OPT_FAULTS] = {"faults", 0, "FILE",
-	"mark the faults listed in FILE (JSON lines)"},
+	"show the faults listed in FILE (JSON lines)"},
     [OPT_HELP] = {"help", 0, NULL, "print this help"},
     {0},
 };
@@ -35,7 +35,7 @@ static void
 report_usage(FILE *to)
 {
 	fprintf(
-	    to, "usage: loadgen report [-o FILE [--faults FILE]] RUN ...\n");
+	    to, "usage: loadgen report [-o FILE] [--faults FILE] RUN ...\n");
 	options_print(to, report_options);
 }
 
@@ -255,10 +255,6 @@ cmd_report(int argc, char **argv)
 	if (strcmp(output, "json") == 0) {
 		warnx("a report is text or a page; for a page named 'json', "
 		      "write '-o ./json'");
-		return EX_USAGE;
-	}
-	if (strcmp(output, "text") == 0 && faults != NULL) {
-		warnx("only a page shows --faults: add -o FILE");
 		return EX_USAGE;
 	}
 	for (; optind < argc && status == 0; optind++)

@@ -27,6 +27,8 @@
 #define DEFAULT_CLIENTS "1,2,4,8,16,32,64,128"
 /* A last step that gains this factor has not reached the limit. */
 #define RISE_MIN 1.1
+/* A rate has held if a step reaches this share of it. */
+#define HELD_SHARE 0.95
 #define RATE_CLIENTS "256" /* default of --clients in a sweep over rates */
 
 struct sweep {
@@ -238,6 +240,41 @@ count_failures(const json_t *result)
 	return sum;
 }
 
+/* Return true if a step has kept up with its rate, without any failure. */
+static bool
+has_held(const struct sweep *s, unsigned i)
+{
+	const json_t *result = s->result[i];
+	char text[SUMMARY_TEXT_LEN];
+
+	return !json_is_true(json_object_get(result, "interrupted")) &&
+	       count_failures(result) == 0 && !summary_overload(result, text) &&
+	       draw_value(result, "ops_per_s") >= HELD_SHARE * s->run[i].rate;
+}
+
+/* Name the highest rate that has held in a sweep over rates. */
+static void
+print_held(const struct sweep *s)
+{
+	double tried = 0, held = 0, p99 = 0;
+
+	for (unsigned i = 0; i < s->count && s->result[i] != NULL; i++) {
+		tried = fmax(tried, s->run[i].rate);
+		if (s->run[i].rate <= held || !has_held(s, i))
+			continue;
+		held = s->run[i].rate;
+		p99 = draw_value(
+		    json_object_get(s->result[i], "latency_ms"), "p99");
+	}
+	if (held == 0)
+		printf("\nno rate held\n");
+	else
+		printf("\nhighest rate that held: %.10g ops/s, with p99 %.3f "
+		       "ms\n%s",
+		    held, p99,
+		    held == tried ? "to find the limit, raise --rate\n" : "");
+}
+
 static void
 print_row(const struct sweep *s, unsigned i)
 {
@@ -268,6 +305,8 @@ print_curve(const struct sweep *s)
 		(void)curve_add(&c, s->result[i], &first);
 	(void)putchar('\n');
 	curve_text(&c, stdout);
+	if (strcmp(s->over, "rate") == 0)
+		print_held(s);
 }
 
 static int
@@ -334,10 +373,12 @@ run_steps(struct sweep *s, bool as_text)
 		failed = status != 0 ? status : failed;
 		status = 0;
 		json_object_set_new(s->result[i], "sweep",
-		    json_pack("{s:s,s:o,s:i,s:i}", "over", s->over, "at",
+		    json_pack("{s:s,s:o,s:i,s:i,s:o}", "over", s->over, "at",
 			at == floor(at) ? json_integer((json_int_t)at)
 					: json_real(at),
-			"step", (int)i + 1, "steps", (int)s->count));
+			"step", (int)i + 1, "steps", (int)s->count, "held",
+			s->rate != NULL ? json_boolean(has_held(s, i))
+					: json_null()));
 		if (s->is_page)
 			continue;
 		if (as_text)

@@ -24,16 +24,9 @@
 /* faults(8) can record a fault shortly after its first effect. */
 #define CAUSE_SLACK_S 0.1
 
-/* A fault, with its period in seconds after the start of a run. */
-struct span {
-	const json_t *fault;
-	double since, until;
-};
-
-/* Find the next fault during the run, from fault *i.  Advance *i past it. */
-static bool
-next_span(
-    const struct report *r, const json_t *run, unsigned *i, struct span *s)
+bool
+report_next_span(const struct report *r, const json_t *run, unsigned *i,
+    struct report_span *s)
 {
 	double began = draw_value(run, "began_ms");
 	double end = draw_value(run, "seconds");
@@ -66,6 +59,24 @@ put_short(FILE *out, const char *text)
 	html_text(out, (const uint8_t *)text, strlen(text), NAME_LEN_MAX);
 }
 
+/* Return the text between the kind of a fault and its detail. */
+static const char *
+get_separator(const char *detail)
+{
+	if (detail[0] == '\0')
+		return "";
+	return detail[strspn(detail, "0123456789")] == '\0' ? " server " : " ";
+}
+
+void
+report_format_fault(const json_t *fault, char *text, size_t size)
+{
+	const char *detail = get_text(fault, "detail");
+
+	(void)snprintf(text, size, "%s%s%s", get_text(fault, "kind"),
+	    get_separator(detail), detail);
+}
+
 /* Write the name of a fault, such as "kill server 2" or "delay 1 20ms". */
 static void
 put_name(FILE *out, const json_t *fault)
@@ -73,18 +84,15 @@ put_name(FILE *out, const json_t *fault)
 	const char *detail = get_text(fault, "detail");
 
 	put_short(out, get_text(fault, "kind"));
-	if (detail[0] == '\0')
-		return;
-	fputs(detail[strspn(detail, "0123456789")] == '\0' ? " server " : " ",
-	    out);
+	fputs(get_separator(detail), out);
 	put_short(out, detail);
 }
 
 /* ---- drawings ----------------------------------------------------------- */
 
 static void
-draw_span(FILE *out, const struct span *s, double seconds, const char *class,
-    int y, int height)
+draw_span(FILE *out, const struct report_span *s, double seconds,
+    const char *class, int y, int height)
 {
 	double x = draw_x(s->since, seconds);
 
@@ -100,9 +108,9 @@ void
 report_shade_faults(
     FILE *out, const struct report *r, const json_t *run, double seconds)
 {
-	struct span s;
+	struct report_span s;
 
-	for (unsigned i = 0; next_span(r, run, &i, &s);)
+	for (unsigned i = 0; report_next_span(r, run, &i, &s);)
 		draw_span(out, &s, seconds, "fault", DRAW_TOP, DRAW_PLOT_H);
 }
 
@@ -123,14 +131,14 @@ is_same_row(const struct rows *g, const json_t *a, const json_t *b)
 
 /* Find the next fault that is the first of its row. */
 static bool
-next_row(const struct rows *g, unsigned *i, struct span *s)
+next_row(const struct rows *g, unsigned *i, struct report_span *s)
 {
-	struct span first;
+	struct report_span first;
 	unsigned k;
 
-	while (next_span(g->report, g->run, i, s)) {
+	while (report_next_span(g->report, g->run, i, s)) {
 		k = 0;
-		while (next_span(g->report, g->run, &k, &first) &&
+		while (report_next_span(g->report, g->run, &k, &first) &&
 		       !is_same_row(g, first.fault, s->fault))
 			continue;
 		if (k == *i)
@@ -142,7 +150,7 @@ next_row(const struct rows *g, unsigned *i, struct span *s)
 static int
 count_rows(const struct rows *g)
 {
-	struct span s;
+	struct report_span s;
 	int n = 0;
 
 	for (unsigned i = 0; next_row(g, &i, &s);)
@@ -152,14 +160,14 @@ count_rows(const struct rows *g)
 
 /* Draw all faults of one row, with a label above the first. */
 static void
-draw_row(FILE *out, const struct rows *g, const struct span *first,
+draw_row(FILE *out, const struct rows *g, const struct report_span *first,
     double seconds, int y)
 {
 	bool is_right = first->since > seconds / 2;
 	unsigned count = 0;
-	struct span s;
+	struct report_span s;
 
-	for (unsigned i = 0; next_span(g->report, g->run, &i, &s);) {
+	for (unsigned i = 0; report_next_span(g->report, g->run, &i, &s);) {
 		if (!is_same_row(g, first->fault, s.fault))
 			continue;
 		draw_span(out, &s, seconds, "span", y + ROW_HEIGHT - 9, 7);
@@ -182,7 +190,7 @@ report_name_faults(
     FILE *out, const struct report *r, const json_t *run, double seconds)
 {
 	struct rows g = {r, run, true};
-	struct span s;
+	struct report_span s;
 	int n;
 
 	g.by_detail = count_rows(&g) <= DETAILED_ROWS_MAX;
@@ -201,14 +209,20 @@ report_name_faults(
 
 /* ---- the table ---------------------------------------------------------- */
 
-/*
- * Print how long writes were unavailable during a fault: the total time and the
- * longest outage.  The longest outage can extend beyond the fault.
- */
-static void
-put_fault_row(FILE *out, const json_t *run, const struct span *s)
+/* Return true if an outage of an old result is only a pause of a low rate. */
+static bool
+is_pause(const json_t *run, const json_t *outage)
 {
-	double all = 0, longest = 0;
+	double rate = draw_value(json_object_get(run, "conditions"), "rate");
+
+	return json_object_get(outage, "failed") == NULL && rate > 0 &&
+	       rate * draw_value(outage, "ms") / 1e3 < OUTAGE_OPS_MIN;
+}
+
+struct report_outages
+report_sum_outages(const json_t *run, double since, double until)
+{
+	struct report_outages sum = {};
 	const json_t *o;
 	size_t i;
 
@@ -217,11 +231,25 @@ put_fault_row(FILE *out, const json_t *run, const struct span *s)
 		double from = draw_value(o, "t"), ms = draw_value(o, "ms");
 		double to = from + ms / 1e3;
 
-		if (from >= s->until || to <= s->since)
+		if (from >= until || to <= since || is_pause(run, o))
 			continue;
-		all += fmin(to, s->until) - fmax(from, s->since);
-		longest = fmax(longest, ms);
+		sum.count++;
+		sum.all_ms += (fmin(to, until) - fmax(from, since)) * 1e3;
+		if (ms > sum.longest_ms) {
+			sum.longest_ms = ms;
+			sum.longest_at = from;
+		}
 	}
+	return sum;
+}
+
+/* Print how long writes were unavailable during a fault. */
+static void
+put_fault_row(FILE *out, const json_t *run, const struct report_span *s)
+{
+	const struct report_outages o =
+	    report_sum_outages(run, s->since, s->until);
+
 	fputs("<tr><td>", out);
 	html_cstr(out, get_text(s->fault, "kind"));
 	fputs("</td><td>", out);
@@ -229,18 +257,18 @@ put_fault_row(FILE *out, const json_t *run, const struct span *s)
 	fprintf(out,
 	    "</td><td>%.1f</td><td>%.1f</td><td%s>%.0f</td><td>%.0f</td></"
 	    "tr>\n",
-	    s->since, s->until - s->since, all > 0 ? " class=\"bad\"" : "",
-	    all * 1e3, longest);
+	    s->since, s->until - s->since, o.all_ms > 0 ? " class=\"bad\"" : "",
+	    o.all_ms, o.longest_ms);
 }
 
 void
 report_list_faults(FILE *out, const struct report *r, const json_t *run)
 {
-	struct span s;
+	struct report_span s;
 	unsigned i = 0;
 
 	if (!json_is_array(json_object_get(run, "outages")) ||
-	    !next_span(r, run, &i, &s))
+	    !report_next_span(r, run, &i, &s))
 		return;
 	fputs("<div class=\"wide\"><table>\n<tr><th>fault</th><th>detail</th>"
 	      "<th>start (s)</th><th>duration (s)</th>"
@@ -249,7 +277,7 @@ report_list_faults(FILE *out, const struct report *r, const json_t *run)
 	    out);
 	do
 		put_fault_row(out, run, &s);
-	while (next_span(r, run, &i, &s));
+	while (report_next_span(r, run, &i, &s));
 	fputs("</table></div>\n", out);
 }
 
@@ -304,12 +332,13 @@ has_server(const json_t *ids, const json_t *id)
  * this one: it began earlier, or it also involves that server.
  */
 static bool
-has_rival(const struct report *r, const json_t *run, const struct span *hit)
+has_rival(
+    const struct report *r, const json_t *run, const struct report_span *hit)
 {
 	const json_t *id = json_object_get(get_first_leader(run), "id");
-	struct span s;
+	struct report_span s;
 
-	for (unsigned i = 0; next_span(r, run, &i, &s);)
+	for (unsigned i = 0; report_next_span(r, run, &i, &s);)
 		if (s.fault != hit->fault &&
 		    (s.since <= hit->since ||
 			has_server(json_object_get(s.fault, "to"), id) ||
@@ -323,7 +352,7 @@ put_leaders(FILE *out, const struct report *r, const json_t *run)
 {
 	const json_t *first = get_first_leader(run),
 		     *last = find_last_leader(run);
-	struct span s;
+	struct report_span s;
 
 	if (draw_value(first, "id") == 0 || last == NULL ||
 	    draw_value(first, "term") >= draw_value(last, "term"))
@@ -333,7 +362,7 @@ put_leaders(FILE *out, const struct report *r, const json_t *run)
 	    "election. Server %.0f led at the start (term %.0f).",
 	    draw_value(last, "term") - draw_value(first, "term"),
 	    draw_value(first, "id"), draw_value(first, "term"));
-	for (unsigned i = 0; next_span(r, run, &i, &s);) {
+	for (unsigned i = 0; report_next_span(r, run, &i, &s);) {
 		if (!hits_first_leader(run, s.fault))
 			continue;
 		if (has_rival(r, run, &s))
@@ -373,9 +402,9 @@ static void
 put_causes(FILE *out, const struct report *r, const json_t *run, double at)
 {
 	unsigned count = 0;
-	struct span s;
+	struct report_span s;
 
-	for (unsigned i = 0; next_span(r, run, &i, &s);) {
+	for (unsigned i = 0; report_next_span(r, run, &i, &s);) {
 		if (s.since > at + CAUSE_SLACK_S || s.until < at ||
 		    count++ >= CAUSES_LISTED)
 			continue;
@@ -405,17 +434,16 @@ rank_outage(const json_t *outages, size_t k)
 bool
 report_has_faults(const struct report *r, const json_t *run)
 {
-	struct span s;
+	struct report_span s;
 	unsigned i = 0;
 
-	return next_span(r, run, &i, &s);
+	return report_next_span(r, run, &i, &s);
 }
 
 void
 report_list_outages(FILE *out, const struct report *r, const json_t *run)
 {
 	const json_t *outages = json_object_get(run, "outages"), *o;
-	double rate = draw_value(json_object_get(run, "conditions"), "rate");
 	size_t i, n = 0;
 	double at, ms;
 
@@ -424,8 +452,7 @@ report_list_outages(FILE *out, const struct report *r, const json_t *run)
 	{
 		at = draw_value(o, "t");
 		ms = draw_value(o, "ms");
-		if (json_object_get(o, "failed") == NULL && rate > 0 &&
-		    rate * ms / 1e3 < OUTAGE_OPS_MIN)
+		if (is_pause(run, o))
 			continue;
 		n++;
 		if (rank_outage(outages, i) >= OUTAGES_LISTED)

@@ -11,6 +11,27 @@
 
 #include "loadgen/report.h"
 
+/* A fault, with its period in seconds after the start of a run. */
+struct report_span {
+	const json_t *fault;
+	double since, until;
+};
+
+/* The outages that overlap a period. */
+struct report_outages {
+	size_t count;
+	double all_ms;		       /* only within the period */
+	double longest_ms, longest_at; /* it can extend beyond the period */
+};
+
+/* Find the next fault during the run, from fault *i.  Advance *i past it. */
+bool report_next_span(const struct report *, const json_t *run, unsigned *i,
+    struct report_span *);
+struct report_outages report_sum_outages(
+    const json_t *run, double since, double until);
+/* Format the name of a fault as plain text, such as "kill server 2". */
+void report_format_fault(const json_t *fault, char *text, size_t size);
+
 /* Shade the periods of faults in an open drawing. */
 void report_shade_faults(
     FILE *, const struct report *, const json_t *run, double seconds);

@@ -22,6 +22,7 @@ overload run -j >"$T/over" 2>"$T/err"
 ok "an overloaded run with JSON output warns on standard error" \
     grep -q '^loadgen: overloaded' "$T/err"
 overload sweep -o text --progress none >"$T/out" 2>"$T/err"
+is "its rate has not held" "$(tail -n 1 "$T/out")" "no rate held"
 ok "an overloaded step of a sweep warns on standard error" \
     grep -q '^loadgen: overloaded' "$T/err"
 like "the report of an overloaded run begins with a warning" \
@@ -78,7 +79,6 @@ is "-o text prints the same, and creates no file" \
 like "the text says which run was overloaded" \
     "$(loadgen report before over | grep overloaded)" 'B was overloaded: *'
 must_fail "-o json creates no page of that name" 64 loadgen report -o json before
-must_fail "text cannot show faults" 64 loadgen report --faults /dev/null before
 
 cp "$T/run" "$T/first.json"
 must_fail "report refuses to write its page over a result" 73 \
@@ -112,6 +112,13 @@ for other in '"isolate","from":[2],"to":[1,3],"since":1010000' \
 done
 like "the report names the fault of an outage" "$(cat "$T/text")" \
     '*At 20.0 s, writes stopped for 700 ms, during kill server 2. Then*'
+like "the text has the outages, and the effect of each fault" \
+    "$(loadgen report --faults faults killed | xargs)" \
+    '* outages 1 ms without writes 700 *began at 20.0 s, and took 700 ms A: kill server 2, 20.0 s to 60.0 s: 690 ms without writes, longest outage 700 ms A: delay 1>3 20ms, 40.0 s to 40.0 s: no outage'
+jq -c '.began_ms = 1 | .outages = []' before >steady
+like "it compares the outages, and says if the faults miss a run" \
+    "$(loadgen report --faults faults steady killed | sed 1,3d | xargs)" \
+    '* outages 0 1 ms without writes 0 700 *A: none of the faults*B: kill*'
 like "the report counts the servers with problems" "$(cat "$T/text")" \
     '*2 of 3 servers did not respond*'
 jq -c '.conditions.servers = [{ok: true, leader: 3, term: 4}] |
@@ -131,6 +138,7 @@ is "the report does not claim a steady leader during an election" \
 jq -c '.conditions.rate = 2' "$T/killed" >"$T/slow"
 is "the report ignores the pauses of a low rate in an old result" \
     "$(report_text "$T/slow" | grep -c 'writes stopped')" 0
+like "so does the text" "$(loadgen report slow | xargs)" '* outages 0*'
 like "the report shows a true outage at a low rate" \
     "$(jq -c '.outages[0].failed = 0' "$T/slow" | report_text -)" \
     '*writes stopped for 700 ms*'

@@ -28,8 +28,8 @@ loadgen sweep --clients 1,3 --time 300ms --warmup 0s --keys 100 \
 is "sweep exits with 0" $? 0 || show "$T/err"
 is "sweep prints one JSON line for each step" \
     "$(jq -c '[.sweep, .conditions.clients, .ops > 0]' \
-    "$T/out" | tr '\n' ' ')" '[{"over":"clients","at":1,"step":1,"steps":2},'\
-'1,true] [{"over":"clients","at":3,"step":2,"steps":2},3,true] '
+    "$T/out" | tr '\n' ' ')" '[{"over":"clients","at":1,"step":1,"steps":2,"held":null},'\
+'1,true] [{"over":"clients","at":3,"step":2,"steps":2,"held":null},3,true] '
 is "the page shows both steps" "$(grep -c '<section' "$T/page")" 2
 is "the page has one latency curve" \
     "$(grep -c 'Latency by throughput</h3>' \
@@ -52,6 +52,15 @@ ok "sweep --rate measures each rate" \
     jq -se 'map([.sweep.over, .sweep.at, .conditions.rate,
     .conditions.clients]) == [["rate",50,50,4],["rate",100,100,4]]' "$T/out" ||
     show "$T/out"
+# Two reads keep up with a low rate, unless the machine stalls.
+has_held() {
+	loadgen sweep -o text --rate 10,50000000,5 --clients 2 --mix get=1 \
+	    --ops 2 --warmup 0s --timeout 30s --progress none 2>&1 |
+	    tail -n 1 | grep -q '^highest rate that held: 10 ops/s, with p99'
+}
+ok "sweep --rate names the highest rate that held" wait_for 30 has_held
+ok "the JSON says whether a rate has held" \
+    jq_true -s 'all(.sweep.held | type == "boolean")' "$T/out"
 loadgen sweep -o text --clients 1,2 --time 200ms --warmup 0s --progress none \
     >"$T/out"
 is "the chart of a sweep fits into 80 columns" "$(grep -E '.{81}' "$T/out")" ""
