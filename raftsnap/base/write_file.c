@@ -7,21 +7,28 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftsnap/base/errors.h"
 #include "raftwal/file/disk.h"
 
+static const char *
+get_temp_dir(void)
+{
+	const char *dir = getenv("TMPDIR");
+
+	return dir != NULL && dir[0] != '\0' ? dir : "/tmp";
+}
+
 int
 snaptool_temp_file(void)
 {
-	const char *dir = getenv("TMPDIR");
+	const char *dir = get_temp_dir();
 	char path[4096];
 	int fd;
 
-	if (dir == NULL || dir[0] == '\0')
-		dir = "/tmp";
 	if ((size_t)snprintf(path, sizeof(path), "%s/raftsnap.XXXXXX", dir) >=
 	    sizeof(path))
 		return -ENAMETOOLONG;
@@ -30,6 +37,18 @@ snaptool_temp_file(void)
 		return -errno;
 	(void)unlink(path);
 	return fd;
+}
+
+int
+snaptool_temp_fail(int error)
+{
+	char why[200];
+
+	(void)snprintf(why, sizeof(why),
+	    "cannot keep a temporary file here: %s; set TMPDIR to another "
+	    "directory",
+	    strerror(-error));
+	return snaptool_output_fail(error, get_temp_dir(), why);
 }
 
 bool

@@ -11,6 +11,8 @@
  * closed.  Return the descriptor or -errno.
  */
 int snaptool_temp_file(void);
+/* Print an error of such a file, and return the exit status. */
+int snaptool_temp_fail(int error);
 /* Write all bytes to a descriptor. */
 int snaptool_write(int fd, const void *, size_t);
 /*

@@ -63,7 +63,7 @@ fetch_range(struct s3_download *d)
 	if (status != TOOL_OK)
 		return status;
 	if (fstat(d->fd, &st) < 0)
-		return snaptool_output_fail(-errno, "temporary file", NULL);
+		return snaptool_temp_fail(-errno);
 	len = q.code == S3_NO_RANGE ? 0 : (uint64_t)st.st_size;
 	/* A store may ignore the range, and send the whole object. */
 	if (q.code != S3_PARTIAL && d->end == 0)
@@ -87,7 +87,7 @@ s3_download_open(const char *name, struct s3_download **out, uint64_t *total)
 	d->name = name;
 	d->fd = snaptool_temp_file();
 	if (d->fd < 0)
-		return snaptool_output_fail(d->fd, "temporary file", NULL);
+		return snaptool_temp_fail(d->fd);
 	meter_begin("download", 0);
 	d->status = fetch_range(d);
 	meter_end();

@@ -84,9 +84,8 @@ static int
 cut_part(struct s3_upload *u, uint64_t len)
 {
 	u->len = len;
-	return ftruncate(u->part, (off_t)len) < 0
-		   ? snaptool_output_fail(-errno, "temporary file", NULL)
-		   : TOOL_OK;
+	return ftruncate(u->part, (off_t)len) < 0 ? snaptool_temp_fail(-errno)
+						  : TOOL_OK;
 }
 
 /* Continue in a new file.  The caller must close the old one. */
@@ -95,9 +94,7 @@ replace_part(struct s3_upload *u)
 {
 	u->part = snaptool_temp_file();
 	u->len = 0;
-	return u->part < 0
-		   ? snaptool_output_fail(u->part, "temporary file", NULL)
-		   : TOOL_OK;
+	return u->part < 0 ? snaptool_temp_fail(u->part) : TOOL_OK;
 }
 
 /* Write without syncs, because the file does not outlive the process. */
@@ -108,8 +105,7 @@ append_to_part(struct s3_upload *u, const uint8_t *p, size_t len)
 		const ssize_t n = pwrite(u->part, p, len, (off_t)u->len);
 
 		if (n < 0)
-			return snaptool_output_fail(
-			    -errno, "temporary file", NULL);
+			return snaptool_temp_fail(-errno);
 		p += n;
 		len -= (size_t)n;
 		u->len += (uint64_t)n;
@@ -133,7 +129,7 @@ begin_multipart(struct s3_upload *u)
 	/* An empty file makes curl send a length of 0, which a POST needs. */
 	q.content = snaptool_temp_file();
 	if (q.content < 0)
-		return snaptool_output_fail(q.content, "temporary file", NULL);
+		return snaptool_temp_fail(q.content);
 	/* Wait for the ID even after a signal, to be able to abort. */
 	q.cleans_up = true;
 	status = s3_send(&q);
@@ -287,8 +283,7 @@ s3_upload_open(const char *name, struct s3_upload **out)
 	u->part = snaptool_temp_file();
 	u->answer = u->part < 0 ? u->part : snaptool_temp_file();
 	if (u->answer < 0)
-		return s3_upload_close(
-		    u, snaptool_output_fail(u->answer, "temporary file", NULL));
+		return s3_upload_close(u, snaptool_temp_fail(u->answer));
 	*out = u;
 	return TOOL_OK;
 }
@@ -304,8 +299,7 @@ write_file(struct s3_upload *u, int fd)
 	     status == TOOL_OK && (n = pread(fd, buf, sizeof(buf), at)) > 0;
 	     at += n)
 		status = s3_upload_write(u, buf, (size_t)n);
-	return n < 0 ? snaptool_output_fail(-errno, "temporary file", NULL)
-		     : status;
+	return n < 0 ? snaptool_temp_fail(-errno) : status;
 }
 
 int

@@ -22,7 +22,9 @@ output_write(struct tool_output *out, const void *data, size_t len)
 	if (out->upload != NULL)
 		out->status = s3_upload_write(out->upload, data, len);
 	else if ((error = snaptool_write(out->fd, data, len)) < 0)
-		out->status = snaptool_output_fail(error, "output", NULL);
+		out->status = out->is_temporary
+				  ? snaptool_temp_fail(error)
+				  : snaptool_output_fail(error, "output", NULL);
 	out->len += len;
 	return out->status;
 }

@@ -16,8 +16,9 @@ struct tool_output {
 	struct s3_upload *upload; /* if not NULL, replaces `fd` */
 	int status;   /* exit status after a failed write, which was reported */
 	uint64_t len; /* bytes written */
-	uint64_t mark;	 /* `len` at the last output_mark() */
-	bool can_rewind; /* no other process reads the output yet */
+	uint64_t mark;	   /* `len` at the last output_mark() */
+	bool can_rewind;   /* no other process reads the output yet */
+	bool is_temporary; /* `fd` is from snaptool_temp_file() */
 	/* called before each write, unless it is NULL */
 	void (*write_cb)(void *ctx);
 	void *ctx;

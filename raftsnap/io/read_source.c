@@ -149,14 +149,13 @@ snaptool_make_seekable(struct tool_input *in)
 	if (fd < 0)
 		fd = memfd_create("snapshot", MFD_CLOEXEC);
 	if (fd < 0)
-		return snaptool_output_fail(-errno, "temporary file", NULL);
+		return snaptool_temp_fail(-errno);
 	while (error == 0 && (n = snaptool_get(in, buf, sizeof(buf))) > 0)
 		error = snaptool_write(fd, buf, (size_t)n);
 	if (error < 0 || n < 0) {
 		(void)close(fd);
-		return error < 0
-			   ? snaptool_output_fail(error, "temporary file", NULL)
-			   : snaptool_input_fail(in, (int)n, NULL);
+		return error < 0 ? snaptool_temp_fail(error)
+				 : snaptool_input_fail(in, (int)n, NULL);
 	}
 	snaptool_close(in);
 	(void)lseek(fd, 0, SEEK_SET);

@@ -18,7 +18,6 @@
 #include "raftsnap/state/stream_backup.h"
 #include "raftwal/log/record.h"
 
-#define TEMPORARY "temporary file"
 #define NO_ENTRY UINT64_MAX
 
 /* The head of an entry in the temporary file.  Method and params follow. */
@@ -249,7 +248,7 @@ spool_entries(struct load_source *s, const struct source_group *g,
 		return fail_memory(s);
 	error = snaptool_write(s->fd, s->buffer.data, s->buffer.len);
 	s->file_len += s->buffer.len;
-	return error < 0 ? snaptool_fail(error, TEMPORARY, NULL) : TOOL_OK;
+	return error < 0 ? snaptool_temp_fail(error) : TOOL_OK;
 }
 
 static int
@@ -323,8 +322,7 @@ read_at(const struct load_source *s, void *buf, size_t len, uint64_t at)
 		    len - done, (off_t)(at + done));
 
 		if (n <= 0)
-			return snaptool_fail(
-			    n < 0 ? -errno : -EIO, TEMPORARY, NULL);
+			return snaptool_temp_fail(n < 0 ? -errno : -EIO);
 		done += (size_t)n;
 	}
 	return TOOL_OK;
@@ -351,7 +349,7 @@ read_spooled(struct load_source *s, uint64_t at, struct spooled *head,
 	    .method = mp_span(p, head->method_len),
 	    .params = mp_span(p + head->method_len, head->params_len)};
 	return status == TOOL_OK && !streamcopy_parse(o)
-		   ? snaptool_fail(-EIO, TEMPORARY, NULL)
+		   ? snaptool_temp_fail(-EIO)
 		   : status;
 }
 
@@ -416,7 +414,7 @@ link_entry(struct load_source *s, uint64_t at, const struct spooled *head,
 		chain->first = at;
 	else if (pwrite(s->fd, &at, sizeof(at), (off_t)chain->last) !=
 		 sizeof(at))
-		return snaptool_fail(-errno, TEMPORARY, NULL);
+		return snaptool_temp_fail(-errno);
 	chain->last = at;
 	chain->bytes += head->params_len + ENTRY_EXTRA;
 	return TOOL_OK;
@@ -478,7 +476,7 @@ source_read(struct load_source *s, struct tool_input *in)
 	s->name = in->name;
 	s->fd = snaptool_temp_file();
 	if (s->fd < 0)
-		return snaptool_fail(s->fd, TEMPORARY, NULL);
+		return snaptool_temp_fail(s->fd);
 	status = backup_walk(in, read_group_cb, s);
 	if (status == TOOL_OK && s->first.fsm == NULL)
 		return backup_fail(in, -EBADMSG);

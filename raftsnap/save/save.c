@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "raftctl/lib/program/progress_meter.h"
@@ -69,6 +71,55 @@ save_in_place(const char *to, save_fill fill, void *ctx)
 	return status;
 }
 
+/* Overwrite a file with a copy of another one.  Return 0 or -errno. */
+static int
+overwrite_file(int to, int from)
+{
+	uint8_t buf[65536];
+	struct stat st;
+	off_t at = 0;
+	ssize_t n = 0;
+	int error = 0;
+
+	(void)flock(to, LOCK_EX); /* another process may save to this file */
+	/* Keep the old content if there is no room for the new one. */
+	if (fstat(from, &st) < 0 ||
+	    (fallocate(to, FALLOC_FL_KEEP_SIZE, 0, st.st_size) < 0 &&
+		(errno == ENOSPC || errno == EDQUOT || errno == EFBIG)))
+		return -errno;
+	while (error == 0 && (n = pread(from, buf, sizeof(buf), at)) > 0) {
+		error = snaptool_write(to, buf, (size_t)n);
+		at += n;
+	}
+	if (error == 0 && (n < 0 || ftruncate(to, at) < 0 || fsync(to) < 0))
+		error = -errno;
+	return error;
+}
+
+/* A mount point cannot be replaced, so overwrite it with a complete copy. */
+static int
+save_to_mounted(const char *to, save_fill fill, void *ctx)
+{
+	struct tool_output out = {.can_rewind = true, .is_temporary = true};
+	const int fd = open(to, O_WRONLY | O_CLOEXEC);
+	int status, error;
+
+	if (fd < 0) {
+		(void)snaptool_fail(-errno, to, NULL);
+		return TOOL_CREATE;
+	}
+	out.fd = snaptool_temp_file();
+	status = out.fd < 0 ? snaptool_temp_fail(out.fd) : fill(ctx, &out);
+	if (status == TOOL_OK && snaptool_signal != 0)
+		status = TOOL_IO;
+	if (status == TOOL_OK && (error = overwrite_file(fd, out.fd)) < 0)
+		status = snaptool_output_fail(error, to, NULL);
+	if (out.fd >= 0)
+		(void)close(out.fd);
+	(void)close(fd);
+	return status;
+}
+
 static int
 save_to_bucket(const char *to, save_fill fill, void *ctx)
 {
@@ -91,6 +142,8 @@ snaptool_save(const char *to, save_fill fill, void *ctx)
 		return save_to_bucket(to, fill, ctx);
 	if (!target_file(to, file))
 		return save_in_place(to, fill, ctx);
+	if (target_is_mounted(file))
+		return save_to_mounted(to, fill, ctx);
 	/* Use a unique name, because another process may write to the same
 	 * file. */
 	if ((size_t)snprintf(tmp, sizeof(tmp), "%s.XXXXXX" TMP_SUFFIX, file) >=

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
@@ -96,6 +97,13 @@ try_lock(int fd, off_t byte)
 	return false;
 }
 
+/* Lock a mounted file itself, because each container has its own directory. */
+static bool
+try_lock_mounted(int fd)
+{
+	return flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK;
+}
+
 /*
  * Lock the byte of the directory that the file's name selects, because the file
  * may be missing, and each write replaces it.  Unlike a lock of flock(2), this
@@ -105,19 +113,23 @@ int
 lock_cursor_file(struct cli *cli, const char *path, int *lock)
 {
 	char file[PATH_MAX], *name;
+	bool is_mounted;
 	off_t byte;
 
 	*lock = -1;
 	if (path == NULL || !target_file(path, file))
 		return -1;
+	is_mounted = target_is_mounted(file);
 	name = strrchr(file, '/');
 	name = name != NULL ? name + 1 : file;
 	byte = (off_t)(position_hash(mp_span(name, strlen(name))) >>
 		       (sizeof(byte) == 8 ? 2 : 34));
 	*name = '\0';
-	*lock =
-	    open(name == file ? "." : file, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	while (*lock >= 0 && !try_lock(*lock, byte)) {
+	*lock = is_mounted ? open(path, O_RDWR | O_CLOEXEC)
+			   : open(name == file ? "." : file,
+				 O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	while (*lock >= 0 && !(is_mounted ? try_lock_mounted(*lock)
+					  : try_lock(*lock, byte))) {
 		if (cli_timed_out(cli))
 			return cli_fail(cli, WIRE_BUSY,
 			    "another process uses the cursor file '%.100s': "
@@ -138,6 +150,19 @@ unlock_cursor_file(int lock)
 }
 
 /* ---- reading ------------------------------------------------------------- */
+
+FILE *
+open_position_file(const char *path)
+{
+	struct stat st;
+
+	if (target_is_mounted(path) && stat(path, &st) == 0 &&
+	    st.st_size == 0) {
+		errno = ENOENT;
+		return NULL;
+	}
+	return fopen(path, "re");
+}
 
 /* Return the content of a regular file as a string, or NULL. */
 static char *
@@ -267,6 +292,62 @@ write_new_origin(
 	return write_whole(fd, stored->data, stored->len, true);
 }
 
+static void
+rename_origin(const char *new_origin, const char *file)
+{
+	char origin[PATH_MAX];
+
+	if (add_suffix(origin, file, ORIGIN))
+		(void)rename(new_origin, origin);
+}
+
+/*
+ * Overwrite a regular file with one write.  Cover the rest of a longer text
+ * with empty lines, which readers ignore, in case the truncation never happens.
+ */
+static bool
+overwrite_text(int fd, struct mp_span text)
+{
+	struct stat st;
+	char *padded;
+	size_t len;
+	bool is_written;
+
+	if (fstat(fd, &st) < 0)
+		return false;
+	len = MAX(text.len, (size_t)MIN(st.st_size, TEXT_LEN_MAX));
+	padded = malloc(len);
+	if (padded == NULL)
+		return false;
+	memset(mempcpy(padded, text.p, text.len), '\n', len - text.len);
+	errno = ENOSPC; /* for a short write */
+	is_written = write(fd, padded, len) == (ssize_t)len;
+	free(padded);
+	return is_written && ftruncate(fd, (off_t)text.len) == 0 &&
+	       fsync(fd) == 0;
+}
+
+static int
+write_mounted(struct cli *cli, const char *file, struct mp_span text,
+    const struct mp_buf *stored)
+{
+	const int fd = open(file, O_WRONLY | O_CLOEXEC);
+	char new_origin[PATH_MAX];
+	bool has_origin_file;
+	int status = -1;
+
+	if (fd < 0)
+		return cli_fail_file(cli, CLI_EXIT_IO, "write", file);
+	has_origin_file = !set_attribute(fd, stored) &&
+			  write_new_origin(new_origin, file, stored);
+	if (!overwrite_text(fd, text))
+		status = cli_fail_file(cli, CLI_EXIT_IO, "write", file);
+	else if (has_origin_file)
+		rename_origin(new_origin, file);
+	(void)close(fd);
+	return status;
+}
+
 static int
 write_in_place(struct cli *cli, const char *path, struct mp_span text,
     const struct mp_buf *stored)
@@ -284,7 +365,7 @@ static int
 replace_file(struct cli *cli, const char *file, struct mp_span text,
     const struct mp_buf *stored)
 {
-	char new_file[PATH_MAX], new_origin[PATH_MAX], origin[PATH_MAX];
+	char new_file[PATH_MAX], new_origin[PATH_MAX];
 	bool has_origin_file;
 	int fd, status;
 
@@ -299,8 +380,8 @@ replace_file(struct cli *cli, const char *file, struct mp_span text,
 	target_inherit(fd, file);
 	if (write_whole(fd, text.p, text.len, true) &&
 	    rename(new_file, file) == 0) {
-		if (has_origin_file && add_suffix(origin, file, ORIGIN))
-			(void)rename(new_origin, origin);
+		if (has_origin_file)
+			rename_origin(new_origin, file);
 		return -1;
 	}
 	status = cli_fail_file(cli, CLI_EXIT_IO, "write", file);
@@ -320,9 +401,12 @@ write_with_origin(struct cli *cli, const char *path, struct mp_span text,
 	print_sum(sum, hashed, origin);
 	mp_put_raw(&stored, sum, SUM_LEN);
 	mp_put_raw(&stored, origin.p, origin.len);
-	status = target_file(path, file)
-		     ? replace_file(cli, file, text, &stored)
-		     : write_in_place(cli, path, text, &stored);
+	if (!target_file(path, file))
+		status = write_in_place(cli, path, text, &stored);
+	else if (target_is_mounted(file))
+		status = write_mounted(cli, file, text, &stored);
+	else
+		status = replace_file(cli, file, text, &stored);
 	mp_buf_release(&stored);
 	return status;
 }

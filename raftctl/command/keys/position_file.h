@@ -15,9 +15,13 @@
  * in place and without a sync.  Only its last four digits can change, and the
  * hash has '?' in their place.  A crash therefore leaves some recent revision
  * with its origin.
+ *
+ * A file that is a mount point is always overwritten in place.
  */
 #ifndef RAFTCTL_COMMAND_KEYS_POSITION_FILE_H
 #define RAFTCTL_COMMAND_KEYS_POSITION_FILE_H
+
+#include <stdio.h>
 
 #include "raftctl/cli/cli.h"
 
@@ -56,6 +60,11 @@ int write_position_revision(struct cli *, const char *path,
 int finish_position(struct cli *, const char *path, struct position_draft *);
 /* Forget a draft, because write_position_text() will replace it. */
 void drop_position_draft(struct position_draft *);
+/*
+ * Open the file for reading, like fopen(3).  A mounted file must exist from the
+ * start, so it counts as missing while it is empty.
+ */
+FILE *open_position_file(const char *path);
 /*
  * Return the origin of the position in `fd`, which was opened as `path`, or
  * NULL if it has none.  The caller frees the string.

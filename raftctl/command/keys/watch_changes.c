@@ -218,7 +218,7 @@ static int
 read_position_file(struct watch *w)
 {
 	char line[32] = "", next[32] = "0", *origin;
-	FILE *f = fopen(w->cursor, "re");
+	FILE *f = open_position_file(w->cursor);
 	int status;
 
 	if (f == NULL && errno == ENOENT)

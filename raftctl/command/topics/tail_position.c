@@ -84,7 +84,7 @@ int
 tail_read_offsets_file(struct tail *t)
 {
 	struct position at = {.partition = 0};
-	FILE *f = fopen(t->options->cursor, "re");
+	FILE *f = open_position_file(t->options->cursor);
 	int n = 2;
 
 	if (f == NULL && errno == ENOENT)

@@ -3,6 +3,7 @@
  */
 #include "raftctl/lib/program/replace_target.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -46,6 +47,16 @@ target_file(const char *path, char file[PATH_MAX])
 		memcpy(file + dir, link, (size_t)n + 1);
 	}
 	return true;
+}
+
+bool
+target_is_mounted(const char *file)
+{
+	struct statx st;
+
+	return statx(AT_FDCWD, file, 0, STATX_TYPE, &st) == 0 &&
+	       S_ISREG(st.stx_mode) &&
+	       (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
 void

@@ -18,6 +18,11 @@
  */
 bool target_file(const char *path, char file[PATH_MAX]);
 /*
+ * Return true if the file is itself a mount point, as in a container.  It
+ * cannot be replaced or deleted, but only overwritten.
+ */
+bool target_is_mounted(const char *file);
+/*
  * Copy the owner, group and mode of the old file, `file`, to the new file,
  * `fd`.  The same users can then read and write the new file.  Do nothing if
  * this process has no permission to change the owner.

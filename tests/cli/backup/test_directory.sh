@@ -52,6 +52,23 @@ is "they give the same results for the directory, without a temporary file" \
     "$(export TMPDIR=missing && results "$one" | cksum)" \
     "$(results whole | cksum)"
 
+# A container gets its backup as a mount, which no rename can replace.
+save_mounted() { # SOURCE
+	unshare -m sh -c 'mount --bind outside inside &&
+	    exec raftsnap save "$0" inside' "$1"
+}
+if [ -z "$(missing mount)" ]; then
+	cat whole whole >outside
+	: >inside
+	ok "save overwrites a mounted file" save_mounted whole
+	ok "nothing remains of its longer content" cmp whole outside
+	head -c 300000 whole >short
+	must_fail "a damaged source is not saved there" 65 save_mounted short
+	ok "the mounted file keeps the old backup" cmp whole outside
+else
+	skip "save overwrites a mounted file" "needs $(missing mount)"
+fi
+
 # Print the options that raftsnap says it ignores.
 ignored() { # ARGUMENT...
 	raftsnap "$@" 2>&1 >/dev/null | sed 's/.* ignoring \([^:]*\):.*/\1/' | xargs

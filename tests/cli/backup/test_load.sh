@@ -104,6 +104,10 @@ for words in "" "--as x -g plain" "--topic web -d d" "--topic web --into 1" \
 	# shellcheck disable=SC2086
 	must_fail "'load $words' is refused" 64 raftsnap load $words backup
 done
+must_fail "load fails without a directory for temporary files" 73 \
+    env TMPDIR=missing raftsnap load --topic web --as other backup
+like "it names that directory and TMPDIR" "$(cat "$T/err")" \
+    "*'missing': *temporary file*No such file*set TMPDIR*"
 must_fail "restore refuses --topic" 64 \
     raftsnap restore --topic web -m 1=a:1 backup new
 must_fail "load fails for a missing topic" 66 raftsnap load --topic we backup

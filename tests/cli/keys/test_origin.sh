@@ -147,8 +147,48 @@ if [ -z "$(missing mount)" ]; then
 		raftctl -t 30s topic rm again &&
 		raftctl -t 30s -g logs append again 3 && $read' 2>&1 | xargs)" \
 	    "2 *another topic* 3"
+
+	# A container gets its cursor as a mount, in a read-only directory.
+	mounted() { # FILE ARGUMENT...
+		unshare -m sh -c 'mount -t tmpfs none plain && : >plain/at &&
+		    mount -o remount,ro plain && mount --bind "$0" plain/at &&
+		    exec raftctl -t 30s "$@"' "$@" 2>&1
+	}
+	: >offsets
+	seq 12 | logs append mounted
+	is "tail starts with an empty mounted cursor, and resumes" \
+	    "$(for n in 10 2; do
+		mounted offsets -g logs tail --cursor plain/at --count $n mounted
+	    done | xargs)" "$(seq 12 | xargs)"
+	ctl topic rm mounted
+	seq 13 | logs append mounted
+	if python3 -c \
+	    'import os; os.setxattr("out", "user.test", b"")'; then
+		like "that cursor has an origin" \
+		    "$(mounted offsets -g logs tail --cursor plain/at mounted |
+		    xargs)" "*another topic* 1 2 *"
+	else
+		skip "that cursor has an origin" "no extended attributes"
+	fi
+	echo '{"then": [{"put": {"key": "m/a", "value": "1"}},
+	    {"put": {"key": "m/b", "value": "2"}}]}' | ctl txn >out
+	at=$(ctl get -j m/b | jq .mod_rev)
+	: >revision
+	next_key() { # OPTION...
+		mounted revision watch "$@" --cursor plain/at --once --prefix m/ |
+		    jq -r 'select(.key).key'
+	}
+	is "watch starts with an empty mounted cursor, and resumes" \
+	    "$(next_key --since $((at - 1))) $(next_key)" "m/a m/b"
+	is "a shorter position leaves nothing of the old one" \
+	    "$(tr '\n' , <revision)" "$at,"
+	like "only one container can use the cursor" \
+	    "$(exec 8<revision && flock 8 &&
+	    mounted revision -t 200ms watch --cursor plain/at --prefix m/)" \
+	    "*another process uses the cursor file*"
 else
 	skip "the origin is in a file" "needs $(missing mount)"
+	skip "a cursor is a mount" "needs $(missing mount)"
 fi
 stop
 
