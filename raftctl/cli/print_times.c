@@ -22,17 +22,17 @@ static const struct {
 } texts[] = {
     {"connecting", "connecting"},
     {"trying", "earlier attempts, including the pauses between them"},
-    {"queueing", "queueing at server"},
-    {"gathering", "waiting for more writes at server"},
-    {"waiting", "waiting for the requested event, at server"},
-    {"forwarding", "processing the forwarded request at server"},
-    {"confirming", "confirming the leader; the last response came from server"},
-    {"leader_sync", "disk sync on the leader, server"},
-    {"network", "network to and from server"},
-    {"follower_sync", "disk sync on the follower, server"},
-    {"majority", "waiting for a majority, at server"},
-    {"applying", "applying at server"},
-    {"answering", "answering at server"},
+    {"queueing", "queueing at"},
+    {"gathering", "waiting for more writes at"},
+    {"waiting", "waiting for the requested event, at"},
+    {"forwarding", "processing the forwarded request at"},
+    {"confirming", "confirming the leader; the last response came from"},
+    {"leader_sync", "disk sync on the leader,"},
+    {"network", "network to and from"},
+    {"follower_sync", "disk sync on the follower,"},
+    {"majority", "waiting for a majority, at"},
+    {"applying", "applying at"},
+    {"answering", "answering at"},
     {"left_over", "left over, on the way to the server and back"},
 };
 
@@ -145,7 +145,7 @@ get_number(json_t *object, const char *key)
 }
 
 static void
-print_part(json_t *p)
+print_part(json_t *p, const char *noun)
 {
 	const char *name = json_string_value(json_object_get(p, "part"));
 	const char *text = name;
@@ -156,14 +156,15 @@ print_part(json_t *p)
 			text = texts[i].text;
 	fprintf(stderr, "%10.3f  %s", get_number(p, "ms"), text);
 	if (json_is_integer(server))
-		fprintf(stderr, " %lld", (long long)json_integer_value(server));
+		fprintf(stderr, " %s %lld", noun,
+		    (long long)json_integer_value(server));
 	fprintf(stderr, "\n");
 }
 
 static void
-print_store(json_t *s)
+print_store(json_t *s, const char *noun)
 {
-	fprintf(stderr, "%10.3f  at server %.0f", get_number(s, "after_ms"),
+	fprintf(stderr, "%10.3f  at %s %.0f", get_number(s, "after_ms"), noun,
 	    get_number(s, "server"));
 	if (json_is_number(json_object_get(s, "took_ms")))
 		fprintf(stderr,
@@ -173,8 +174,10 @@ print_store(json_t *s)
 		fprintf(stderr, ", which has reported no details\n");
 }
 
+/* Print the times.  `noun` says what the IDs are. */
 static void
-print_times_text(json_t *j, const struct client_times *t, const char *endpoint)
+print_times_text(json_t *j, const struct client_times *t, const char *endpoint,
+    const char *noun)
 {
 	json_t *p, *list = json_object_get(j, "stores");
 	size_t i;
@@ -182,10 +185,11 @@ print_times_text(json_t *j, const struct client_times *t, const char *endpoint)
 	fprintf(stderr, "%s took %.3f ms:\n",
 	    json_string_value(json_object_get(j, "method")),
 	    get_number(j, "total_ms"));
-	json_array_foreach(json_object_get(j, "parts"), i, p) print_part(p);
+	json_array_foreach(json_object_get(j, "parts"), i, p)
+	    print_part(p, noun);
 	if (json_array_size(list) > 0)
 		fprintf(stderr, "time until the write was on disk:\n");
-	json_array_foreach(list, i, p) print_store(p);
+	json_array_foreach(list, i, p) print_store(p, noun);
 	if (t->spent.len > 0)
 		return;
 	if (t->is_answered)
@@ -207,7 +211,8 @@ cli_print_times(const struct cli *cli, const char *method, const char *endpoint)
 
 	(void)fflush(stdout);
 	if (cli->format != OUTPUT_JSON) {
-		print_times_text(j, t, endpoint);
+		print_times_text(
+		    j, t, endpoint, cli_group(cli) > 1 ? "member" : "server");
 	} else {
 		json_t *object = json_pack("{s:O}", "explain", j);
 

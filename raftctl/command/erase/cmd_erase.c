@@ -34,6 +34,16 @@ static const struct output_column columns[] = {
     {0},
 };
 
+static const struct output_column text_columns[] = {
+    {"GROUP", "group"},
+    {"NAME", "name"},
+    {"SERVER", "server"},
+    {"MEMBER", "id"},
+    {"ERASED", "erased"},
+    {"DETAIL", "detail"},
+    {0},
+};
+
 struct groups {
 	struct erasure *group;
 	unsigned count;
@@ -120,11 +130,12 @@ name_unreached(const struct cli *cli, const struct erasure *g)
 		    error_reason(&g->error));
 	json_array_foreach(g->replicas, i, r)
 	{
-		const unsigned long long id = jsontext_u64(r, "id");
+		char name[MEMBER_NAME_MAX];
 
 		if (get_text(r, "error") != NULL)
-			cli_warn(cli,
-			    "cannot reach member %llu of group '%s': %s", id,
+			cli_warn(cli, "cannot reach %s of group '%s': %s",
+			    member_name(jsontext_u64(r, "id"),
+				jsontext_u64(r, "server"), name),
 			    g->name, get_text(r, "error"));
 	}
 }
@@ -394,19 +405,29 @@ struct report {
 	bool has_cause;		 /* that replica is not just waiting */
 };
 
+/* Print a row.  Text names the member only if its server is unknown. */
+static void
+print_row(struct output_table *t, json_t *row)
+{
+	if (t->format == OUTPUT_TEXT &&
+	    (jsontext_u64(row, "server") != 0 || jsontext_u64(row, "id") == 0))
+		(void)json_object_del(row, "id");
+	output_record(t, row);
+}
+
 /* Print a row.  `replica` is NULL if the whole group has failed. */
 static void
 add_row(struct report *report, const struct erasure *g, json_t *replica,
     enum wire_status status, const char *detail)
 {
-	output_record(&report->table,
-	    json_pack("{s:I, s:s, s:O?, s:O?, s:b, s:o, s:n, s:n}", "group",
+	print_row(&report->table,
+	    json_pack("{s:I, s:s, s:O?, s:O?, s:b, s:o, s:O?, s:n}", "group",
 		(json_int_t)strtoll(g->number, NULL, 10), "name", g->name, "id",
 		json_object_get(replica, "id"), "endpoint",
 		json_object_get(replica, "endpoint"), "erased",
 		status == WIRE_OK, "detail",
 		status == WIRE_OK ? json_null() : jsontext_string(detail),
-		"server", "file"));
+		"server", json_object_get(replica, "server"), "file"));
 	if (status == WIRE_OK || report->has_cause)
 		return;
 	report->has_cause = !json_is_false(json_object_get(replica, "blocked"));
@@ -437,7 +458,7 @@ add_leftovers(struct cli *cli, const struct groups *all, struct report *report)
 		(void)json_object_update_new(
 		    row, json_pack(
 			     "{s:n, s:n, s:b}", "name", "id", "erased", false));
-		output_record(&report->table, json_incref(row));
+		print_row(&report->table, json_incref(row));
 	}
 	json_decref(found);
 }
@@ -452,6 +473,8 @@ conclude(struct cli *cli, const struct groups *all)
 	size_t k;
 
 	output_begin(&report.table, cli->format, columns);
+	if (report.table.format == OUTPUT_TEXT)
+		report.table.columns = text_columns;
 	for (const struct erasure *g = all->group; g < all->group + all->count;
 	     g++) {
 		if (g->error.status != WIRE_OK) {

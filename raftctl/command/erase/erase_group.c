@@ -62,6 +62,9 @@ add_replica(struct erasure *g, const struct member_answer_row *row,
 		    (int)e->status);
 	(void)json_object_set_new(
 	    response, "id", json_integer((json_int_t)row->id));
+	(void)json_object_set_new(response, "server",
+	    row->server != 0 ? json_integer((json_int_t)row->server)
+			     : json_null());
 	(void)json_object_set_new(
 	    response, "endpoint", jsontext_string(row->endpoint));
 	(void)json_array_append_new(g->replicas, response);

@@ -17,8 +17,9 @@ struct erasure {
 	uint64_t index; /* the deletions up to this entry must go */
 	/* The group could not begin, or its members are unknown. */
 	struct wire_error error;
-	/* For each member: its `id` and `endpoint`, and either an `error` with
-	 * the enum wire_status `status`, or the keys of its last response. */
+	/* For each member: its `id`, `server` and `endpoint`, and either an
+	 * `error` with the enum wire_status `status`, or the keys of its last
+	 * response. */
 	json_t *replicas;
 	json_t *compaction; /* last result of "erase.compact", or NULL */
 };

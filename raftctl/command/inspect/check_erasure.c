@@ -109,7 +109,8 @@ check_erasure(
 	size_t k;
 
 	for (unsigned i = 0; i < servers->count; i++)
-		add_replica(&s, servers->rows[i].status, servers->rows[i].id);
+		add_replica(&s, servers->rows[i].status,
+		    member_row_server(&servers->rows[i]));
 	json_array_foreach(replicas, k, status)
 	    add_replica(&s, status, jsontext_u64(status, "server"));
 	if (s.oldest != NULL)

@@ -19,7 +19,7 @@
 struct view {
 	struct findings *findings;
 	json_t *status, *members;
-	long long id;
+	long long id; /* of the server */
 	char what[32];
 	bool is_ready;
 	bool is_cut_off;  /* a connection from or to a member is missing */
@@ -111,7 +111,8 @@ check_refusal(const struct view *v, json_t *r)
 	char who[200] = "a connection";
 
 	if (is_server)
-		(void)snprintf(who, sizeof(who), "server %lld (%s)",
+		(void)snprintf(who, sizeof(who), "%s %lld (%s)",
+		    status_member_noun(v->status),
 		    (long long)jsontext_integer(r, "id"),
 		    get_text(r, "address"));
 	add_finding(v->findings, v->what,
@@ -150,7 +151,7 @@ check_links(struct findings *f, json_t *status)
 	    .status = status,
 	    .members =
 		json_object_get(json_object_get(status, "config"), "members"),
-	    .id = jsontext_integer(status, "id"),
+	    .id = status_server(status),
 	    .is_ready = json_is_true(json_object_get(status, "ready"))};
 	json_t *item;
 	size_t i;
@@ -235,7 +236,7 @@ check_slow_links(struct findings *f, const struct member_answers *s)
 
 	for (unsigned a = 0; a < s->count; a++) {
 		(void)snprintf(what, sizeof(what), "server %llu",
-		    (unsigned long long)s->rows[a].id);
+		    member_row_server(&s->rows[a]));
 		if (has_verdict(&s->rows[a], "sick"))
 			add_finding(f, what, false,
 			    "sick: other servers are much quicker with as much "
@@ -249,7 +250,7 @@ check_slow_links(struct findings *f, const struct member_answers *s)
 			    "ms",
 			    is_busy ? "high load, or a slow network"
 				    : "slow network, or a busy server",
-			    (unsigned long long)s->rows[b].id,
+			    member_row_server(&s->rows[b]),
 			    get_slow_ms(s, a, b));
 		}
 	}

@@ -14,7 +14,7 @@ static void
 report_missing(
     struct findings *f, const struct member_answer_row *row, const char *name)
 {
-	const unsigned long long id = row->id;
+	const unsigned long long id = member_row_server(row);
 
 	if (!json_is_string(json_object_get(row->status, "kafka")))
 		add_finding(f, "listener", true,

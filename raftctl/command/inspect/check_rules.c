@@ -59,7 +59,7 @@ check_file(struct findings *f, const struct member_answer_row *row,
 	add_finding(f, WHAT, false,
 	    "server %llu %s server %llu; give all servers the same setting "
 	    "'access' and file, and restart or reload them",
-	    (unsigned long long)row->id, how, (unsigned long long)usual->id);
+	    member_row_server(row), how, member_row_server(usual));
 }
 
 /* Each process reads the file, so a group that starts later can differ. */
@@ -78,7 +78,7 @@ check_replicas(struct findings *f, const struct member_answer_row *row,
 		add_finding(f, WHAT, false,
 		    "on server %llu, groups 1 and %llu have read different "
 		    "versions of the access file; reload the server",
-		    (unsigned long long)row->id,
+		    member_row_server(row),
 		    (unsigned long long)jsontext_u64(replica, "group"));
 		return;
 	}
@@ -94,7 +94,7 @@ check_reload(struct findings *f, const struct member_answer_row *row)
 		    "server %llu has refused its last reload, and keeps its "
 		    "old access rules; correct the cause of 'reload.failed' "
 		    "in its log, and reload it",
-		    (unsigned long long)row->id);
+		    member_row_server(row));
 }
 
 static void
@@ -107,7 +107,7 @@ check_version(
 		    "server %llu does not enforce version %llu of the stored "
 		    "rules yet: it lags in group 1, or one of its processes "
 		    "is stalled",
-		    (unsigned long long)row->id, (unsigned long long)current);
+		    member_row_server(row), (unsigned long long)current);
 }
 
 void

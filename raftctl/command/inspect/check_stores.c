@@ -75,18 +75,18 @@ check_memory(
 	if (memory == 0)
 		add_finding(f, "memory", true,
 		    NOT_CHECKED "server %llu does not report its memory",
-		    (unsigned long long)row->id);
+		    member_row_server(row));
 	else if (allowed_mb <= 0)
 		add_finding(f, "memory", true,
 		    "server %llu has only %.0f MB of memory; add "
 		    "memory: " SEE_RULE,
-		    (unsigned long long)row->id, memory_mb);
+		    member_row_server(row), memory_mb);
 	else if (use.stores_mb >= WARN_SHARE * allowed_mb)
 		add_finding(f, "memory", true,
 		    "server %llu stores %.0f MB, for which it needs %.0f MB of "
 		    "memory, and has %.0f MB; add memory or delete keys, and "
 		    "set 'store-max': " SEE_RULE,
-		    (unsigned long long)row->id, use.stores_mb,
+		    member_row_server(row), use.stores_mb,
 		    use.stores_mb * MEMORY_PER_BYTE + use.fixed_mb, memory_mb);
 }
 

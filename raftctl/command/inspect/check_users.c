@@ -226,7 +226,8 @@ check_users(struct cli *cli, struct findings *f,
 	for (i = 0; i < servers->count; i++) {
 		status = servers->rows[i].status;
 		has_slow |= is_slow(status, slow_ms);
-		find_tables(tables, status, (json_int_t)servers->rows[i].id);
+		find_tables(tables, status,
+		    (json_int_t)member_row_server(&servers->rows[i]));
 	}
 	json_array_foreach(replicas, i, status)
 	{

@@ -127,7 +127,7 @@ name_server(const struct member_answer_row *row, char name[SERVER_NAME_MAX])
 {
 	if (row->id != 0)
 		(void)snprintf(name, SERVER_NAME_MAX, "server %llu",
-		    (unsigned long long)row->id);
+		    member_row_server(row));
 	else
 		(void)snprintf(
 		    name, SERVER_NAME_MAX, "server %s", row->endpoint);
@@ -137,7 +137,7 @@ static void
 check_server(struct findings *f, const struct member_answer_row *row)
 {
 	json_t *st = row->status, *unsafe, *p99, *setting;
-	char what[SERVER_NAME_MAX];
+	char what[SERVER_NAME_MAX], member[48] = "";
 	size_t i;
 
 	name_server(row, what);
@@ -146,8 +146,11 @@ check_server(struct findings *f, const struct member_answer_row *row)
 		    advise_on_query(row->error.reason));
 		return;
 	}
-	add_finding(f, what, true, "%s in term %lld, %lld entries to apply",
-	    json_string_value(json_object_get(st, "role")),
+	if (member_row_server(row) != row->id)
+		(void)snprintf(member, sizeof(member), "member %llu, ",
+		    (unsigned long long)row->id);
+	add_finding(f, what, true, "%s%s in term %lld, %lld entries to apply",
+	    member, json_string_value(json_object_get(st, "role")),
 	    (long long)jsontext_integer(st, "term"),
 	    (long long)(jsontext_integer(st, "commit") -
 			jsontext_integer(st, "applied")));
@@ -231,8 +234,8 @@ check_clocks(struct findings *f, const struct member_answers *s)
 		off_ms = row->ahead_ms - ahead[n / 2];
 		if (llabs(off_ms) <= CLOCK_WRONG_MS)
 			continue;
-		(void)snprintf(what, sizeof(what), "server %llu",
-		    (unsigned long long)row->id);
+		(void)snprintf(
+		    what, sizeof(what), "server %llu", member_row_server(row));
 		add_finding(f, what, false, "its clock is %lld s %s the others",
 		    llabs(off_ms) / 1000, off_ms > 0 ? "ahead of" : "behind");
 	}
@@ -258,9 +261,8 @@ check_versions(struct findings *f, const struct member_answers *s)
 			add_finding(f, "version", true,
 			    "server %llu runs version %s, but server %llu runs "
 			    "another version",
-			    (unsigned long long)row->id,
-			    json_string_value(version),
-			    (unsigned long long)first->id);
+			    member_row_server(row), json_string_value(version),
+			    member_row_server(first));
 	}
 }
 
@@ -285,8 +287,7 @@ check_levels(struct findings *f, const struct member_answers *s)
 			    "newer features, remove the setting and restart "
 			    "the server, which rules out a downgrade: see "
 			    "raftkit-upgrades(7)",
-			    level, (unsigned long long)s->rows[i].id, known,
-			    max);
+			    level, member_row_server(&s->rows[i]), known, max);
 	}
 }
 
@@ -306,7 +307,7 @@ check_bootstrap(struct findings *f, const struct member_answers *s)
 			json_object_get(s->rows[i].status, "bootstrap")))
 			len += (size_t)snprintf(ids + len, sizeof(ids) - len,
 			    "%s%llu", count++ > 0 ? ", " : "",
-			    (unsigned long long)s->rows[i].id);
+			    member_row_server(&s->rows[i]));
 	if (count > 0)
 		add_finding(f, "bootstrap", true,
 		    "after a loss of disks, server%s %s could found a second, "
@@ -388,14 +389,6 @@ is_comparable(json_t *a, json_t *b)
 	       jsontext_integer(a, "applied") == jsontext_integer(b, "applied");
 }
 
-static long long
-get_server(json_t *status)
-{
-	const json_int_t server = jsontext_integer(status, "server");
-
-	return server != 0 ? server : jsontext_integer(status, "id");
-}
-
 /* Compare a replica with the others.  Return false if none is comparable. */
 static bool
 compare_digests(struct findings *f, json_t *all, size_t at)
@@ -414,7 +407,7 @@ compare_digests(struct findings *f, json_t *all, size_t at)
 			add_finding(f, "state", false,
 			    "the states of servers %lld and %lld differ at "
 			    "index %lld of group %lld",
-			    get_server(b), get_server(a),
+			    status_server(b), status_server(a),
 			    (long long)jsontext_integer(a, "applied"),
 			    (long long)jsontext_integer(a, "group"));
 	}

@@ -220,9 +220,9 @@ covers_members(
 			continue;
 		ok = false;
 		cli_warn(cli,
-		    NOT_CHECKED "server %lld, because no endpoint leads to "
+		    NOT_CHECKED "%s %lld, because no endpoint leads to "
 				"it, and no leader reports its address",
-		    jsontext_integer(m, "id"));
+		    status_member_noun(status), jsontext_integer(m, "id"));
 	}
 	return ok;
 }

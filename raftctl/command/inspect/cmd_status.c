@@ -58,7 +58,7 @@ warn_of_links(json_t *status)
 static void
 warn_of_problems(const struct output_table *t, json_t *status)
 {
-	const unsigned long long id = jsontext_u64(status, "id");
+	const long long id = status_server(status);
 	json_t *problems = json_object_get(status, "problems");
 	const char *problem = json_string_value(json_array_get(problems, 0));
 
@@ -66,14 +66,14 @@ warn_of_problems(const struct output_table *t, json_t *status)
 		return;
 	(void)fflush(stdout);
 	if (json_is_false(json_object_get(status, "ready"))) {
-		warnx("server %llu responds, but is not ready%s%s", id,
+		warnx("server %lld responds, but is not ready%s%s", id,
 		    problem != NULL ? ": " : "",
 		    problem != NULL ? problem : "");
 		warn_of_links(status);
 		return;
 	}
 	for (size_t i = 1; problem != NULL; i++) {
-		warnx("server %llu: %s", id, problem);
+		warnx("server %lld: %s", id, problem);
 		problem = json_string_value(json_array_get(problems, i));
 	}
 }

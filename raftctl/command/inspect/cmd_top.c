@@ -331,7 +331,8 @@ add_problems(json_t *seen, const struct member_answer_row *row, const char *key)
 		const bool is_shared = json_object_get(seen, text) != NULL;
 
 		(void)json_object_set_new(seen, text,
-		    json_integer(is_shared ? 0 : (json_int_t)row->id));
+		    json_integer(
+			is_shared ? 0 : (json_int_t)member_row_server(row)));
 	}
 }
 
@@ -387,7 +388,7 @@ print_summary(const struct top *t)
 	(void)strftime(clock, sizeof(clock), "%H:%M:%S", &tm);
 	if (leader != NULL)
 		(void)snprintf(leads, sizeof(leads), "server %llu leads",
-		    (unsigned long long)leader->id);
+		    member_row_server(leader));
 	/* Other methods than reads and writes can fail, too. */
 	if (failed > 0.5)
 		(void)snprintf(load, sizeof(load),

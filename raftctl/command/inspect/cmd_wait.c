@@ -43,8 +43,7 @@ check_status(struct cli *cli, struct wire_error *e,
 	else if (!r)
 		(void)snprintf(e->message, sizeof(e->message),
 		    "server %lld has applied revision %lld",
-		    jsontext_integer(status, "id"),
-		    jsontext_integer(status, "rev"));
+		    status_server(status), jsontext_integer(status, "rev"));
 	json_decref(status);
 	return r;
 }
@@ -144,7 +143,8 @@ reached_member(struct cli *cli, const struct goal *g, struct wire_error *e)
 			r = 0;
 	}
 	if (!r && members != NULL)
-		(void)snprintf(e->message, sizeof(e->message), "server %llu %s",
+		(void)snprintf(e->message, sizeof(e->message), "%s %llu %s",
+		    status_member_noun(json_array_get(members, 0)),
 		    (unsigned long long)g->number, is);
 	json_decref(members);
 	return r;

@@ -108,13 +108,14 @@ check_leader(struct findings *f, json_t *status)
 	bool ready = json_is_true(json_object_get(status, "ready"));
 
 	if (leader)
-		add_finding(f, "leader", true, "server %lld in term %lld",
+		add_finding(f, "leader", true, "%s %lld in term %lld",
+		    status_member_noun(status),
 		    (long long)jsontext_integer(status, "leader"),
 		    (long long)jsontext_integer(status, "term"));
 	else
 		add_finding(f, "leader", false,
 		    "server %lld knows no leader in term %lld",
-		    (long long)jsontext_integer(status, "id"),
+		    status_server(status),
 		    (long long)jsontext_integer(status, "term"));
 	add_finding(f, "ready", ready,
 	    ready ? "requests are served" : "requests are not served");
@@ -129,7 +130,7 @@ add_server_problems(struct findings *f, const struct member_answer_row *row)
 	size_t i;
 
 	(void)snprintf(
-	    what, sizeof(what), "server %llu", (unsigned long long)row->id);
+	    what, sizeof(what), "server %llu", member_row_server(row));
 	json_array_foreach(problems, i, p)
 	    add_finding(f, what, false, "%s", json_string_value(p));
 	json_array_foreach(json_object_get(row->status, "warnings"), i, p)
@@ -173,8 +174,8 @@ check_clusters(struct findings *f, const struct member_answers *s)
 		    "'bootstrap'; if no cluster works yet, set it up again "
 		    "with the same 'bootstrap' and 'cluster', or the same "
 		    "snapshot and options, as the others",
-		    jsontext_integer(server, "id"), address,
-		    jsontext_integer(first, "id"), first_address);
+		    status_server(server), address, status_server(first),
+		    first_address);
 	}
 }
 
@@ -185,7 +186,7 @@ add_silent_member(struct findings *f, const struct member_answer_row *row)
 	char what[32];
 
 	(void)snprintf(
-	    what, sizeof(what), "server %llu", (unsigned long long)row->id);
+	    what, sizeof(what), "server %llu", member_row_server(row));
 	if (row->is_quarantined)
 		add_finding(f, what, false, QUARANTINED);
 	else if (row->is_unfit)
@@ -359,7 +360,7 @@ add_rows(struct output_table *t, json_t *finding, json_t *seen, size_t len_max)
 
 /* Explain the subjects of a table that has a problem in a row for a member. */
 static void
-print_legend(const struct findings *f)
+print_legend(const struct cli *cli, const struct findings *f)
 {
 	json_t *row;
 	size_t i;
@@ -371,8 +372,9 @@ print_legend(const struct findings *f)
 			"member ", 7) != 0)
 			continue;
 		(void)fflush(stdout);
-		warnx("a row 'member N' shows how the other servers see server "
-		      "N");
+		warnx("a row 'member N' shows how the other servers see %s",
+		    cli->group == NULL ? "server N"
+				       : "the member with this ID");
 		return;
 	}
 }
@@ -398,6 +400,6 @@ findings_print(struct cli *cli, struct findings *f)
 	output_end(&t);
 	json_decref(seen);
 	if (t.format == OUTPUT_TEXT)
-		print_legend(f);
+		print_legend(cli, f);
 	return f->bad ? 1 : 0;
 }

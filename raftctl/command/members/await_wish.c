@@ -21,7 +21,7 @@ struct waiter {
 	uint64_t rev;	    /* newest change of any record */
 	/* the group whose new member is shown, or 0 */
 	uint32_t watched;
-	char number[12];
+	char number[12], name[REGISTRY_NAME_MAX + 1];
 	struct cli in;
 	struct catch_up progress;
 	struct members members;
@@ -180,6 +180,7 @@ find_running(const struct waiter *w, const struct replica_set *own)
 static void
 watch_move(struct waiter *w, const struct replica_set *s)
 {
+	const struct placed_group *g;
 	const struct member *m;
 	struct client_answer a;
 
@@ -188,6 +189,10 @@ watch_move(struct waiter *w, const struct replica_set *s)
 		meter_end();
 		(void)snprintf(w->number, sizeof(w->number), "%u", s->group);
 		w->in = placement_select_group(w->cli, w->number);
+		g = placement_find(&w->p, w->number);
+		if (g != NULL)
+			w->in.subject =
+			    memcpy(w->name, g->record.name, sizeof(w->name));
 		w->progress = (struct catch_up){.shown = 0};
 		w->watched = s->group;
 	}
@@ -202,7 +207,8 @@ watch_move(struct waiter *w, const struct replica_set *s)
 		catch_up_poll(w->cli, &w->progress, &w->members);
 		m = find_member(&w->members, s->move[0].new_member);
 		if (m != NULL && !member_has_caught_up(m))
-			catch_up_print_lag(&w->in, &w->progress, m);
+			catch_up_print_lag(
+			    &w->in, &w->progress, m, s->move[0].to);
 	}
 	mp_buf_release(&a.result);
 }
@@ -255,14 +261,15 @@ give_up(struct waiter *w, const struct replica_set *s)
 	const struct replica_move *m = s != NULL ? find_move(a, s) : NULL;
 	const bool is_first = m != NULL && m == s->move;
 	struct wire_error e = w->silence;
+	char name[MEMBER_NAME_MAX];
 	size_t len;
 
 	if (is_first && s->error.status != WIRE_OK)
 		e = s->error;
 	else if (is_first && has_member(w, s, m->new_member))
 		(void)wire_fail(&e, WIRE_TIMEOUT, WIRE_REASON_NONE,
-		    "timeout: member %llu is still not in sync",
-		    (unsigned long long)m->new_member);
+		    "timeout: %s is still not in sync",
+		    member_name(m->new_member, m->to, name));
 	else if (e.status == WIRE_OK || e.status == WIRE_TIMEOUT)
 		(void)wire_fail(&e, WIRE_TIMEOUT, WIRE_REASON_NONE,
 		    "timeout: the change is not complete");

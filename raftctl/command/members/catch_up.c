@@ -8,6 +8,7 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/wire/registry.h"
 
 /* Loading a snapshot shows no progress.  Assume at least this speed. */
 #define LOAD_BYTES_PER_MS 1000
@@ -107,9 +108,11 @@ catch_up_begin_line(const struct cli *cli)
 }
 
 void
-catch_up_print_lag(
-    const struct cli *cli, struct catch_up *c, const struct member *m)
+catch_up_print_lag(const struct cli *cli, struct catch_up *c,
+    const struct member *m, uint64_t server)
 {
+	char group[REGISTRY_NAME_MAX + 16] = "", name[MEMBER_NAME_MAX];
+
 	if (m == NULL ||
 	    (c->printed_ms != 0 && (m->lag == c->printed_lag ||
 				       mono_ms() - c->printed_ms < LINE_MS)) ||
@@ -117,7 +120,10 @@ catch_up_print_lag(
 		return;
 	c->printed_lag = m->lag;
 	c->printed_ms = mono_ms();
-	fprintf(stderr, "raftctl: member %llu: %s, %llu entries behind\n",
-	    (unsigned long long)m->id, m->voter ? "voter" : "learner",
+	if (cli->subject != NULL)
+		(void)snprintf(
+		    group, sizeof(group), "group '%s': ", cli->subject);
+	fprintf(stderr, "raftctl: %s%s: %s, %llu entries behind\n", group,
+	    member_name(m->id, server, name), m->voter ? "voter" : "learner",
 	    (unsigned long long)m->lag);
 }

@@ -30,8 +30,11 @@ struct catch_up {
 void catch_up_poll(struct cli *, struct catch_up *, const struct members *);
 /* Return true if a line about a wait is wanted, and make room for it. */
 bool catch_up_begin_line(const struct cli *);
-/* Print the lag of a member, or NULL, once a second while it changes. */
-void catch_up_print_lag(
-    const struct cli *, struct catch_up *, const struct member *);
+/*
+ * Print the lag of a member, or NULL, once a second while it changes.  `server`
+ * is as for member_name().
+ */
+void catch_up_print_lag(const struct cli *, struct catch_up *,
+    const struct member *, uint64_t server);
 
 #endif

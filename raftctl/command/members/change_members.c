@@ -228,11 +228,12 @@ change_print(struct cli *cli, json_t *answer, bool dry_run)
 }
 
 int
-member_fail_timeout(struct cli *cli, uint64_t id, bool voter)
+member_fail_timeout(struct cli *cli, uint64_t id, uint64_t server, bool voter)
 {
-	return cli_fail(cli, WIRE_TIMEOUT,
-	    "timeout: member %llu is still not %s", (unsigned long long)id,
-	    voter ? "a voter" : "in sync");
+	char name[MEMBER_NAME_MAX];
+
+	return cli_fail(cli, WIRE_TIMEOUT, "timeout: %s is still not %s",
+	    member_name(id, server, name), voter ? "a voter" : "in sync");
 }
 
 int
@@ -253,12 +254,12 @@ member_wait(struct cli *cli, uint64_t id, bool voter)
 			is_reached = voter ? member->voter && !m.joint
 					   : member_has_caught_up(member);
 			if (!is_reached)
-				catch_up_print_lag(cli, &progress, member);
+				catch_up_print_lag(cli, &progress, member, 0);
 		}
 		if (is_reached)
 			return -1;
 		if (cli_timed_out(cli))
-			return member_fail_timeout(cli, id, voter);
+			return member_fail_timeout(cli, id, 0, voter);
 		cli_sleep(POLL_MS);
 	}
 }

@@ -38,8 +38,8 @@ int change_parse_args(
  * the member is in sync.
  */
 int member_wait(struct cli *, uint64_t id, bool voter);
-/* Report that such a wait has taken too long. */
-int member_fail_timeout(struct cli *, uint64_t id, bool voter);
+/* Report that such a wait has taken too long; see member_name(). */
+int member_fail_timeout(struct cli *, uint64_t id, uint64_t server, bool voter);
 /*
  * Add the server as a learner if it is not a member, and wait until it is in
  * sync.

@@ -162,6 +162,18 @@ find_member_at(const struct members *m, const char *address)
 }
 
 const char *
+member_name(uint64_t id, uint64_t server, char text[MEMBER_NAME_MAX])
+{
+	if (server == 0 || server == id)
+		(void)snprintf(text, MEMBER_NAME_MAX, "member %llu",
+		    (unsigned long long)id);
+	else
+		(void)snprintf(text, MEMBER_NAME_MAX,
+		    "the replica on server %llu", (unsigned long long)server);
+	return text;
+}
+
+const char *
 member_replace_command(const struct member *m, char text[MEMBER_COMMAND_MAX])
 {
 	const unsigned long long id = m->id, other = m->other_id;

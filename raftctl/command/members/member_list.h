@@ -65,6 +65,14 @@ const struct member *find_member(const struct members *, uint64_t id);
 /* Return the member with this peer address, or NULL. */
 const struct member *find_member_at(const struct members *, const char *);
 
+#define MEMBER_NAME_MAX 48
+/*
+ * Name a member in a message.  People know servers, so name its server instead,
+ * unless that is 0 or has the same ID.
+ */
+const char *member_name(
+    uint64_t id, uint64_t server, char text[MEMBER_NAME_MAX]);
+
 #define MEMBER_COMMAND_MAX 200
 /*
  * Return the command that replaces a voter, for an error message.  The command

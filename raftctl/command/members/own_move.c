@@ -130,14 +130,18 @@ take_steps(struct own_move *o)
 	int status = -1;
 
 	while (status < 0 && (step = find_step(o)).action != MOVE_DONE) {
+		const uint64_t server = step.member == o->move.new_member
+					    ? o->move.to
+					    : o->move.from;
+
 		if (step.action != MOVE_WAIT) {
 			status = take_step(o, step);
 		} else if (cli_timed_out(&o->in)) {
-			status =
-			    member_fail_timeout(&o->in, step.member, false);
+			status = member_fail_timeout(
+			    &o->in, step.member, server, false);
 		} else {
 			catch_up_print_lag(&o->in, &o->progress,
-			    find_member(&o->now, step.member));
+			    find_member(&o->now, step.member), server);
 			cli_sleep(GROUP_POLL_MS);
 			(void)read_again(o);
 		}

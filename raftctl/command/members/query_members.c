@@ -176,6 +176,7 @@ add_members(struct member_answers *s, struct query *queries, struct mp_span raw)
 		row = add_row(s, queries, id, list);
 		if (row == NULL)
 			return false;
+		(void)mp_get_u64(&m, "server", &row->server);
 		(void)mp_get_bool(&m, "quarantined", &row->is_quarantined);
 		row->is_unfit = is_unfit(&m);
 	}
@@ -274,8 +275,9 @@ static void
 record_server(const struct query *p, json_t *status)
 {
 	(void)json_object_set_new(p->answers->server_at, p->address,
-	    json_pack("{s:O?, s:O?}", "id", json_object_get(status, "id"),
-		"cluster", json_object_get(status, "cluster")));
+	    json_pack("{s:O?, s:O?, s:O?}", "id", json_object_get(status, "id"),
+		"server", json_object_get(status, "server"), "cluster",
+		json_object_get(status, "cluster")));
 }
 
 static void
@@ -302,15 +304,17 @@ query_cb(const struct client_reply *reply, void *ctx)
 			record_server(p, status);
 		e.status = WIRE_UNREACHABLE;
 		(void)snprintf(e.message, sizeof(e.message),
-		    "a connection from this machine to %.100s reached server "
-		    "%lld instead of server %llu",
-		    p->address, (long long)id, (unsigned long long)row->id);
+		    "a connection from this machine to %.100s reached %s "
+		    "%lld instead of %s %llu",
+		    p->address, status_member_noun(status), (long long)id,
+		    status_member_noun(status), (unsigned long long)row->id);
 	} else {
 		memset(&row->error, 0, sizeof(row->error));
 		(void)snprintf(
 		    row->endpoint, sizeof(row->endpoint), "%s", p->address);
 		record_server(p, status);
 		row->status = status;
+		row->server = jsontext_u64(status, "server");
 		row->ahead_ms = clock_difference_ms(status);
 		return;
 	}
@@ -461,10 +465,11 @@ merge_row(struct member_answers *s, unsigned at)
 			add_stray(s, row->endpoint, WIRE_REASON_FOREIGN,
 			    "it belongs to another cluster");
 		if (other->status == NULL) {
-			uint64_t id = other->id;
+			const uint64_t id = other->id, server = other->server;
 
 			*other = *row;
 			other->id = id;
+			other->server = server != 0 ? server : row->server;
 			row->status = NULL;
 		}
 		return true;
@@ -688,6 +693,20 @@ slowest_request_part(json_t *status, const char *kind, double *ms)
 	return longest;
 }
 
+long long
+status_server(json_t *status)
+{
+	const json_int_t server = jsontext_integer(status, "server");
+
+	return server != 0 ? server : jsontext_integer(status, "id");
+}
+
+const char *
+status_member_noun(json_t *status)
+{
+	return jsontext_integer(status, "group") > 1 ? "member" : "server";
+}
+
 bool
 status_has_digest(json_t *status)
 {
@@ -713,5 +732,8 @@ member_answer_record(const struct member_answer_row *row)
 	if (row->id != 0)
 		(void)json_object_set_new(
 		    j, "id", json_integer((json_int_t)row->id));
+	if (row->server != 0)
+		(void)json_object_set_new(
+		    j, "server", json_integer((json_int_t)row->server));
 	return j;
 }

@@ -16,14 +16,22 @@
 int query_parse_options(struct cli *, int argc, char **argv, bool *all);
 
 struct member_answer_row {
-	uint64_t id;	/* 0: not known */
-	json_t *status; /* response, or NULL */
+	uint64_t id;	 /* 0: not known */
+	uint64_t server; /* of that member; 0: not reported */
+	json_t *status;	 /* response, or NULL */
 	struct wire_error error;
 	char endpoint[256]; /* address that responded, or that was tried last */
 	int64_t ahead_ms;   /* the server's clock minus ours */
 	bool is_quarantined; /* according to the leader */
 	bool is_unfit;	     /* in sync, but the leader cannot count on it */
 };
+
+/* Return the number by which people know the server of a row. */
+static inline unsigned long long
+member_row_server(const struct member_answer_row *row)
+{
+	return row->server != 0 ? row->server : row->id;
+}
 
 struct member_answers {
 	struct member_answer_row *rows;
@@ -36,7 +44,7 @@ struct member_answers {
 	 * and an enum wire_reason `reason`.  These endpoints have no row.
 	 * NULL: there are none. */
 	json_t *stray;
-	/* The `id` and `cluster` of the server at each address, or null.  This
+	/* The `id`, `server` and `cluster` at each address, or null.  This
 	 * includes the user's endpoints that have no row. */
 	json_t *server_at;
 };
@@ -67,6 +75,11 @@ enum wire_status query_status_number(
  * time.  Return NULL if there were no such requests.
  */
 const char *slowest_request_part(json_t *status, const char *kind, double *ms);
+
+/* Like member_row_server(), for a status. */
+long long status_server(json_t *status);
+/* Return "server" in group 1, and "member" where the two IDs can differ. */
+const char *status_member_noun(json_t *status);
 
 /* Return true unless a status has the digest 0, which means "not allowed". */
 bool status_has_digest(json_t *status);

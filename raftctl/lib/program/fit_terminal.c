@@ -58,7 +58,8 @@ print_error(json_t *row)
 	    json_string_value(json_object_get(error, "message"));
 	const char *cause = json_string_value(json_object_get(error, "cause"));
 	const char *code = json_string_value(json_object_get(error, "code"));
-	const long long id = jsontext_integer(row, "id");
+	const long long server = jsontext_integer(row, "server");
+	const long long id = server != 0 ? server : jsontext_integer(row, "id");
 	struct wire_error e = {0};
 	char text[WIRE_ERROR_TEXT_MAX], line[WIRE_ERROR_TEXT_MAX + 32];
 

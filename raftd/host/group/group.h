@@ -53,6 +53,12 @@ struct replica_facts group_get_facts(
     const struct host *, const struct raft_status *);
 /* Return the address of a server that the notice lists, or NULL. */
 const char *group_find_server(const struct host *, uint64_t server);
+/* Return the server of the member with this address, or 0 if it is unknown. */
+uint64_t group_locate_member(
+    const struct host *, uint64_t member, const char *address);
+/* Do the same for a message.  Return the member instead of 0. */
+uint64_t group_shown_server(
+    const struct host *, uint64_t member, const char *address);
 
 #define BOOT_TERM 1 /* term of entry 1, which has the first configuration */
 

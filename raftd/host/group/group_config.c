@@ -166,6 +166,46 @@ group_find_server(const struct host *h, uint64_t server)
 	return NULL;
 }
 
+static uint64_t
+find_server_at(const struct group_notice *n, const char *address)
+{
+	for (unsigned i = 0; i < n->servers; i++)
+		if (strcmp(n->server[i].address, address) == 0)
+			return n->server[i].id;
+	return 0;
+}
+
+/* The member's address counts only if nothing else is known. */
+uint64_t
+group_locate_member(const struct host *h, uint64_t member, const char *address)
+{
+	const struct group_notice *n = &h->group.notice;
+	const struct replica_place *r =
+	    replica_set_find_member(&n->set, member);
+	const struct peer *p = host_find_peer(h, member);
+	const uint64_t recorded = r != NULL ? r->server : 0;
+	uint64_t there;
+
+	if (h->group_id == HOST_GROUP_DEFAULT)
+		return member;
+	if (member == h->opt.id)
+		return h->opt.server;
+	if (p != NULL && p->linked_in && p->server != 0)
+		return p->server;
+	if (recorded != 0 && n->is_reported)
+		return recorded;
+	there = find_server_at(n, address);
+	return there != 0 ? there : recorded;
+}
+
+uint64_t
+group_shown_server(const struct host *h, uint64_t member, const char *address)
+{
+	const uint64_t server = group_locate_member(h, member, address);
+
+	return server != 0 ? server : member;
+}
+
 /* ---- links -------------------------------------------------------------- */
 
 const struct config_at *

@@ -138,13 +138,14 @@ transfer_check(struct host *h)
 		if (h->st.transfer_to == RAFT_NONE)
 			answer_error(h, r, WIRE_BUSY,
 			    "server %llu did not become leader in time",
-			    ULL(to));
+			    ULL(group_shown_server(h, to, "")));
 	} else if (leader != RAFT_NONE) {
 		if (to == RAFT_NONE || leader == to)
 			answer_leader(h, r, leader);
 		else
 			answer_error(h, r, WIRE_BUSY,
-			    "server %llu became leader instead", ULL(leader));
+			    "server %llu became leader instead",
+			    ULL(group_shown_server(h, leader, "")));
 	}
 }
 

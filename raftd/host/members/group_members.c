@@ -203,7 +203,9 @@ wait_for_link(struct host *h, struct request *r)
 	(void)wire_fail(&err, refused ? WIRE_CONDITION : WIRE_UNREACHABLE,
 	    is_turned ? WIRE_REASON_TURNED : WIRE_REASON_NOT_ADDED,
 	    "server %llu at %s cannot be added: %s",
-	    ULL(h->group.change.change.id), h->group.change.change.address,
+	    ULL(group_shown_server(
+		h, h->group.change.change.id, h->group.change.change.address)),
+	    h->group.change.change.address,
 	    p == NULL	 ? "too many servers"
 	    : has_failed ? p->link_error
 			 : "no answer");

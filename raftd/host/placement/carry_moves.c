@@ -29,36 +29,6 @@ get_config_index(const struct host *h)
 
 /* ---- the members --------------------------------------------------------- */
 
-static uint64_t
-find_server_at(const struct group_notice *n, const char *address)
-{
-	for (unsigned i = 0; i < n->servers; i++)
-		if (strcmp(n->server[i].address, address) == 0)
-			return n->server[i].id;
-	return 0;
-}
-
-/* Find a member's server.  Its address counts only if nothing else is known. */
-static uint64_t
-find_server(const struct host *h, uint64_t member, const char *address)
-{
-	const struct group_notice *n = &h->group.notice;
-	const struct replica_place *r =
-	    replica_set_find_member(&n->set, member);
-	const struct peer *p = host_find_peer(h, member);
-	const uint64_t recorded = r != NULL ? r->server : 0;
-	uint64_t there;
-
-	if (member == h->opt.id)
-		return h->opt.server;
-	if (p != NULL && p->linked_in && p->server != 0)
-		return p->server;
-	if (recorded != 0 && n->is_reported)
-		return recorded;
-	there = find_server_at(n, address);
-	return there != 0 ? there : recorded;
-}
-
 static bool
 has_waited(const struct host *h, uint64_t since_ns)
 {
@@ -148,7 +118,7 @@ follow_members(struct host *h, struct replica_set *s)
 		const uint64_t id = e->config.member[i].id;
 
 		seen.replica[i] = (struct replica_place){id,
-		    find_server(h, id, e->address[i]),
+		    group_locate_member(h, id, e->address[i]),
 		    .is_voter =
 			e->config.member[i].voter != 0 || e->info[i].promote};
 	}

@@ -223,6 +223,18 @@ put_name(struct mp_buf *b, struct host *h, uint64_t id)
 	mp_put_kv_str(b, "name", name);
 }
 
+static void
+put_server(
+    struct mp_buf *b, const struct host *h, uint64_t id, const char *address)
+{
+	const uint64_t server = group_locate_member(h, id, address);
+
+	if (server != 0)
+		mp_put_kv_u64(b, "server", server);
+	else
+		mp_put_kv_nil(b, "server");
+}
+
 /* Append the current configuration, in the format of `raftwal stat`. */
 static void
 put_config_now(const struct host *h, struct mp_buf *b)
@@ -386,8 +398,9 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 
 	raft_status(h->raft, &h->st);
 	host_hello_fill(h, 0, &self);
-	mp_put_map(b, 74 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
+	mp_put_map(b, 75 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
 	mp_put_kv_u64(b, "id", h->opt.id);
+	put_server(b, h, h->opt.id, self.address);
 	put_name(b, h, h->opt.id);
 	mp_put_kv_str(b, "address", self.address);
 	put_strings(b, "client", self.client);
@@ -626,8 +639,9 @@ put_member(
 	struct peer *p = host_peer(h, id);
 	struct host_hello self;
 
-	mp_put_map(b, 38);
+	mp_put_map(b, 39);
 	mp_put_kv_u64(b, "id", id);
+	put_server(b, h, id, e->address[i]);
 	if (e->info[i].name[0] != '\0')
 		mp_put_kv_str(b, "name", e->info[i].name);
 	else

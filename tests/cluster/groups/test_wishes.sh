@@ -39,6 +39,9 @@ raftctl group drain 3 2>"$T/waiter" &
 waiter=$!
 child $waiter
 wait_for 30 grep -q "entries behind" "$T/waiter"
+like "the progress names the server instead of the new member" \
+    "$(grep "entries behind" "$T/waiter")" \
+    "raftctl: group 'big': the replica on server 4: learner, *"
 is "group cancel names the move" "$(raftctl group cancel -j | jq -r .group)" big
 is "it has removed the learner" "$(placed)" "big=1,2,3 small=1"
 wait $waiter
@@ -86,6 +89,31 @@ is "they have exchanged the servers" \
     "$(raftctl members -j | jq 'select(.voter).id' | xargs)" "2 3 4 5"
 
 raftctl del --prefix full/ >/dev/null
+
+# ---- the members on servers 4 and 5 have other IDs --------------------------
+
+is "members gives the server of each member" \
+    "$(raftctl -g big members -j | jq -c '[.server, .id == .server]' | sort |
+    xargs)" "[2,true] [4,false] [5,false]"
+is "erase names the servers" \
+    "$(raftctl -g big -o text erase 2>/dev/null | awk '{ print $3 }' | sort |
+    xargs)" "2 4 5 SERVER"
+raftlab kill 4
+wait_for 60 raftctl -t 5s -g big put k v
+for command in doctor health "status --all" "top --count 1" "erase -n" \
+    "--explain put k v"; do
+	# shellcheck disable=SC2086 # split the command
+	raftctl -g big -o text $command
+done >"$T/said" 2>&1
+is "no command calls a member a server" \
+    "$(grep -E 'servers? [0-9]{4}' "$T/said")" ""
+like "doctor names the silent server, and the member of another one" \
+    "$(grep -E '^server (4  *no|5 .* member [0-9]*005, )' "$T/said" | xargs -0)" \
+    "*server 4*server 5*"
+like "erase names the silent server" "$(cat "$T/said")" \
+    "*cannot reach the replica on server 4 of group 'big'*"
+raftlab start 4
+
 raftctl group rm small
 ok "the record of a removed group is deleted" wait_for 30 sh -c \
     "raftctl ls raftkit/groups/ | grep -c /place | grep -x 2"
