@@ -27,7 +27,7 @@ static const char *const methods[] = {"append", "stream.append",
     "stream.topics", "stream.positions", "stream.members", "stream.reset",
     "stream.configure", "stream.clean", "stream.rewrite", "stream.replace",
     "stream.dirty", "stream.end", "stream.overdue", "stream.fence",
-    "stream.held", "stream.producers"};
+    "stream.held", "stream.producers", "stream.readers", "stream.lag"};
 
 static struct fsm_command entry[COMMANDS_MAX + 1];
 

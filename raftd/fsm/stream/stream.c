@@ -14,7 +14,6 @@
 #include "raftd/fsm/stream/streammerge.h"
 #include "raftd/fsm/stream/streammethods.h"
 #include "raftd/fsm/stream/streamrestore.h"
-#include "raftd/fsm/stream/streamseek.h"
 #include "raftd/fsm/stream/streamtrim.h"
 
 #define PURGE_MS (3600u * 1000) /* how often idle readers are removed */
@@ -830,7 +829,7 @@ static const struct fsm_log_ops stream_log = {
     .producer_bytes = stream_producer_bytes,
     .scans = streammethods_scans,
     .scan_begin = streamscan_begin,
-    .scan_seek = streamseek,
+    .scan_seek = streamscan_seek,
     .scan_take = streamscan_take,
     .scan_end = streamscan_end,
 };

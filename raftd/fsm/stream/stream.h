@@ -51,9 +51,8 @@
  *
  * The option restore fills a topic from a backup, see streamrestore.h.
  *
- * Queries: stream.topics and stream.positions read only the state, as do the
- * queries of streamwriters.c.  stream.read and stream.find also read the log,
- * see struct fsm_scan.
+ * Queries: those of streamlist.c, streamlag.c and streamwriters.c read only the
+ * state.  stream.read and stream.find also read the log, see struct fsm_scan.
  */
 #ifndef RAFTD_FSM_STREAM_STREAM_H
 #define RAFTD_FSM_STREAM_STREAM_H

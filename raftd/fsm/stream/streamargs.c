@@ -136,6 +136,8 @@ static const struct option {
 	AT(gap)},
     {FSM_LEVEL_KEEP, "keep_ms", STREAM_COMMIT, NUMBER, INT64_MAX, 0, 0,
 	AT(keep_ms)},
+    {FSM_LEVEL_LAST, "after", STREAM_READERS, BYTES, STREAM_TOPIC_LEN_MAX,
+	STREAM_HAS_AFTER, 0, AT(after)},
 #undef AT
 };
 
@@ -341,6 +343,50 @@ are_positions(const struct stream_args *a)
 }
 
 static bool
+read_offsets(struct mp_cur *c, struct listed_offsets *l)
+{
+	uint32_t count;
+	uint64_t n;
+
+	*l = (struct listed_offsets){};
+	if (mp_read_array(c, &count) < 0 || count != 2 ||
+	    mp_read_bytes(c, &l->topic) < 0 || l->topic.len == 0 ||
+	    l->topic.len > STREAM_TOPIC_LEN_MAX ||
+	    mp_read_array(c, &count) < 0 || count == 0 || count % 2 != 0)
+		return false;
+	l->pairs = *c;
+	l->count = count / 2;
+	for (; count > 0; count--)
+		if (mp_read_u64(c, &n) < 0)
+			return false;
+	return true;
+}
+
+struct listed_offsets
+streamargs_next_offsets(struct mp_cur *c)
+{
+	struct listed_offsets l;
+
+	(void)read_offsets(c, &l);
+	return l;
+}
+
+static bool
+are_offsets(const struct stream_args *a)
+{
+	struct mp_cur c = a->list;
+	struct listed_offsets l;
+	uint64_t count = 0;
+
+	for (uint32_t i = 0; i < a->list_count; i++) {
+		if (!read_offsets(&c, &l))
+			return false;
+		count += l.count;
+	}
+	return count <= STREAM_POSITIONS_MAX;
+}
+
+static bool
 read_param(struct mp_cur *c, char shape, struct stream_args *a)
 {
 	switch (shape) {
@@ -360,6 +406,8 @@ read_param(struct mp_cur *c, char shape, struct stream_args *a)
 		return read_list(c, a) && are_values(a);
 	case 'p':
 		return read_list(c, a) && are_partitions(a);
+	case 'l':
+		return read_list(c, a) && are_offsets(a);
 	default:
 		return read_list(c, a) && are_positions(a);
 	}

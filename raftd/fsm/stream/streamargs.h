@@ -37,6 +37,8 @@ enum stream_method {		       /* bits */
 	STREAM_END = 1 << 20,
 	STREAM_OVERDUE = 1 << 21,
 	STREAM_FENCE = 1 << 22,
+	STREAM_READERS = 1 << 26,
+	STREAM_LAG = 1 << 27,
 	STREAM_PRODUCERS = 1 << 28,
 	STREAM_HELD = 1 << 29,
 	STREAM_CHANGES = 1 << 30,
@@ -119,13 +121,20 @@ struct listed_position {
 	int32_t epoch;	   /* STREAM_NO_EPOCH: none */
 };
 
+/* An element of the list of stream.lag. */
+struct listed_offsets {
+	struct mp_span topic;
+	struct mp_cur pairs; /* of a partition and an offset */
+	uint32_t count;
+};
+
 /* The parameters of a method before its options. */
 struct stream_syntax {
 	uint32_t level; /* feature level that the method needs */
 	enum stream_method method;
 	/* One letter per parameter.  t: name, e: name that may be empty,
 	 * n: partition, o: offset, d: data, v: values, p: partitions,
-	 * c: positions */
+	 * c: positions, l: offsets by topic */
 	const char *shape;
 	const char *usage; /* for error messages */
 };
@@ -148,5 +157,7 @@ enum wire_status streamargs_read(const struct stream_syntax *,
 struct listed_position streamargs_next_position(struct mp_cur *);
 /* Do the same for the option `partitions`, which has no offsets. */
 struct listed_position streamargs_next_partition(struct mp_cur *);
+/* Do the same for the list of stream.lag. */
+struct listed_offsets streamargs_next_offsets(struct mp_cur *);
 
 #endif

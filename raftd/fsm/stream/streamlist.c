@@ -9,6 +9,8 @@
 
 #define TOPICS_LIMIT 1000	/* maximum number of topics per reply */
 #define READERS_PAGE (1u << 20) /* bytes of readers that end a reply */
+/* readers and positions that end a reply of stream.readers */
+#define READERS_WORK 2048
 
 /* MessagePack objects of the items of a reply */
 #define PAGE_OBJECTS_MAX (MP_OBJECTS_MAX - 256) /* without the envelope */
@@ -198,6 +200,16 @@ next_listed(const struct fsm *f, const struct stream_args *a, uint32_t i)
 	return f->topics;
 }
 
+static bool
+has_readers(const struct fsm *f, struct mp_span topic)
+{
+	for (uint32_t i = 0; i < f->readers; i++)
+		if (stream_reader_search_topic(f->reader[i], topic) <
+		    f->reader[i]->positions)
+			return true;
+	return false;
+}
+
 void
 stream_query_topics(
     const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
@@ -205,6 +217,7 @@ stream_query_topics(
 	uint32_t first =
 	    next_listed(f, a, first_position(f, a, stream_topic_search));
 	uint32_t end = first, count = 0;
+	const bool is_detailed = a->hidden != 0 && a->exact != 0;
 	size_t objects = 0;
 
 	for (; end < f->topics && count < topics_limit(a); count++) {
@@ -213,7 +226,9 @@ stream_query_topics(
 			break;
 		end = next_listed(f, a, end + 1);
 	}
-	mp_put_map(b, a->hidden != 0 ? 8 : 5);
+	mp_put_map(b, (a->hidden != 0 ? 8u : 5u) + is_detailed);
+	if (is_detailed)
+		mp_put_kv_bool(b, "has_readers", has_readers(f, a->topic));
 	mp_put_kv_u64(b, "group", f->group);
 	mp_put_kv_bool(b, "more", end < f->topics);
 	if (a->hidden != 0) {
@@ -411,4 +426,88 @@ stream_query_positions(
 	else
 		query_positions(f, a, wanted, b);
 	stream_reader_free(wanted);
+}
+
+/* ---- stream.readers ------------------------------------------------------ */
+
+/*
+ * List the positions of a reader in the topic of the position `first`.  Return
+ * the index after them.  Kafka clients store negative offsets to reset them.
+ */
+static uint32_t
+list_topic_offsets(const struct fsm *f, struct position_list *l,
+    const struct stream_reader *r, uint32_t first)
+{
+	const struct mp_span topic =
+	    mp_span(r->position[first]->data, r->position[first]->topic_len);
+	struct mp_buf *b = &l->elements;
+	uint32_t end = first, count = 0;
+
+	for (;
+	     end < r->positions && stream_compare(topic, r->position[end]->data,
+				       r->position[end]->topic_len) == 0;
+	     end++)
+		count += r->position[end]->offset <= INT64_MAX;
+	if (count == 0)
+		return end;
+	mp_put_array(b, 4);
+	mp_put_bin(b, r->name, r->len);
+	mp_put_bin(b, topic.p, topic.len);
+	if (r->members != NULL)
+		mp_put_nil(b);
+	else
+		mp_put_u64(b, stream_wall_time(f, f->applied, r->stamp));
+	mp_put_array(b, 2 * count);
+	for (uint32_t i = first; i < end; i++)
+		if (r->position[i]->offset <= INT64_MAX) {
+			mp_put_u64(b, r->position[i]->partition);
+			mp_put_u64(b, r->position[i]->offset);
+		}
+	l->count++;
+	return end;
+}
+
+/* List a reader's positions in one or all topics.  Return their number. */
+static uint32_t
+list_reader_offsets(const struct fsm *f, struct position_list *l,
+    const struct stream_reader *r, struct mp_span topic)
+{
+	uint32_t i = 0;
+
+	if (stream_reader_has_expired(f, r))
+		return 0;
+	if (topic.len > 0) {
+		i = stream_reader_search_topic(r, topic);
+		return i < r->positions ? list_topic_offsets(f, l, r, i) - i
+					: 0;
+	}
+	while (i < r->positions)
+		i = list_topic_offsets(f, l, r, i);
+	return i;
+}
+
+static bool
+is_listed_reader(const struct fsm *f, const struct stream_args *a, uint32_t i)
+{
+	return i < f->readers && name_begins_with(f->reader[i]->name,
+				     f->reader[i]->len, a->topic);
+}
+
+void
+stream_query_readers(
+    const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
+{
+	uint32_t i = first_position(f, a, stream_reader_search);
+	struct position_list l = {.count = 0};
+
+	for (uint32_t work = 0;
+	     work < READERS_WORK && is_listed_reader(f, a, i); i++)
+		work += 1 + list_reader_offsets(f, &l, f->reader[i], a->data);
+	mp_put_map(b, 2);
+	mp_put_str(b, "after");
+	if (is_listed_reader(f, a, i))
+		mp_put_bin(b, f->reader[i - 1]->name, f->reader[i - 1]->len);
+	else
+		mp_put_nil(b);
+	move_positions(b, "readers", &l);
 }

@@ -42,6 +42,27 @@ reads_prefix(const struct stream_args *a, const struct fsm_report *r)
 }
 
 static void
+reads_prefix_and_topic(const struct stream_args *a, const struct fsm_report *r)
+{
+	reads_prefix(a, r);
+	fsm_report(r, &(struct fsm_touch){
+			  .object = a->data.len > 0 ? FSM_TOPIC : FSM_RANGE,
+			  .use = FSM_READS,
+			  .name = a->data});
+}
+
+static void
+reads_listed_topics(const struct stream_args *a, const struct fsm_report *r)
+{
+	struct mp_cur c = a->list;
+
+	for (uint32_t i = 0; i < a->list_count; i++)
+		fsm_report(r, &(struct fsm_touch){.object = FSM_TOPIC,
+				  .use = FSM_READS,
+				  .name = streamargs_next_offsets(&c).topic});
+}
+
+static void
 appends_to_topic(const struct stream_args *a, const struct fsm_report *r)
 {
 	const struct fsm_touch t = {.object = FSM_TOPIC,
@@ -259,6 +280,20 @@ static const struct stream_row rows[] = {
 	 "positions of a reader; with an empty name: of all readers"},
 	{0, STREAM_POSITIONS, "e", "reader, {}"}, reads_prefix,
 	.query = stream_query_positions},
+    {{"stream.readers", FSM_QUERY, FSM_RIGHT_TOUCHED,
+	 "prefix, topic, {options}",
+	 "bytes, bytes, {after: bytes, read: string, max_stale: integer}",
+	 "readers with this prefix, and their offsets in one or all topics"},
+	{FSM_LEVEL_LAST, STREAM_READERS, "ed", "prefix, topic, {}"},
+	reads_prefix_and_topic, .query = stream_query_readers},
+    {{"stream.lag", FSM_QUERY, FSM_RIGHT_ANY,
+	 "time, [[topic, [partition, offset, ...]], ...], {options}",
+	 "integer, array, {read: string, max_stale: integer}",
+	 "how far these offsets are behind the ends of their partitions"},
+	{FSM_LEVEL_LAST, STREAM_LAG, "ol",
+	    "time, [[topic, [partition, offset, ...]], ...] with up to 4096 "
+	    "offsets, {}"},
+	reads_listed_topics, .query = stream_query_lag},
 };
 #define ROWS (sizeof(rows) / sizeof(rows[0]))
 

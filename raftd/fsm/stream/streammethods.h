@@ -47,7 +47,10 @@ stream_apply_fn stream_apply_append, stream_apply_create, stream_apply_delete,
     stream_apply_trim, stream_apply_other;
 stream_query_fn stream_query_overdue;
 /* Handlers in streamlist.c. */
-stream_query_fn stream_query_topics, stream_query_positions;
+stream_query_fn stream_query_topics, stream_query_positions,
+    stream_query_readers;
+/* Handler in streamlag.c. */
+stream_query_fn stream_query_lag;
 /* Handlers in streamwriters.c. */
 stream_query_fn stream_query_producers, stream_query_held;
 

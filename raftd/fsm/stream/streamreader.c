@@ -582,6 +582,14 @@ is_in_topic(const struct stream_reader *r, uint32_t i, struct mp_span topic)
 				       r->position[i]->topic_len) == 0;
 }
 
+uint32_t
+stream_reader_search_topic(const struct stream_reader *r, struct mp_span topic)
+{
+	const uint32_t i = search_position(r, topic, 0);
+
+	return is_in_topic(r, i, topic) ? i : r->positions;
+}
+
 void
 stream_reader_drop_range(struct stream_reader *r, uint32_t first, uint32_t end)
 {

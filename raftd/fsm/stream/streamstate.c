@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "raftd/fsm/stream/streamgaps.h"
+#include "raftd/fsm/stream/streamlag.h"
 #include "raftd/fsm/stream/streammerge.h"
 #include "raftd/fsm/stream/streamtrim.h"
 
@@ -341,6 +342,7 @@ part_free(struct fsm *f, struct stream_part *p)
 	free(p->run.piece);
 	free(p->skip);
 	free(p->gaps);
+	free(p->arrivals);
 	free(p);
 }
 
@@ -528,6 +530,7 @@ add_after_gap(struct fsm *f, struct stream_part *p, uint64_t gap,
 	    begin_segment(f, p) < 0)
 		return -ENOMEM;
 	m = &p->mark[p->marks - 1];
+	streamlag_note_arrival(f, p);
 	*offset = p->end;
 	p->end += count;
 	p->last_count = count;

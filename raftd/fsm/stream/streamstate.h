@@ -145,7 +145,8 @@ struct stream_part {
 	struct stream_mark *mark_array;
 	uint64_t *skip; /* indexes of entries that added no records */
 	uint32_t skips, skips_cap;
-	struct offset_gaps *gaps; /* or NULL, see streamgaps.h */
+	struct offset_gaps *gaps;	  /* or NULL, see streamgaps.h */
+	struct stream_arrivals *arrivals; /* or NULL, see streamlag.h */
 	struct stream_producer_ids producer_ids;
 	struct stream_producer_stamps producer_stamps; /* the same producers */
 	uint32_t producers;
@@ -601,6 +602,9 @@ void stream_reader_drop_listed(
 /* Delete the positions that `newer` has written in a later entry. */
 void stream_reader_drop_older(
     struct stream_reader *, const struct stream_reader *newer);
+/* Return the index of a reader's first position in a topic, or its count. */
+uint32_t stream_reader_search_topic(
+    const struct stream_reader *, struct mp_span topic);
 void stream_reader_drop_topic(struct stream_reader *, struct mp_span topic);
 /* Return the position of a reader in the same partition as `like`, or NULL. */
 const struct stream_position *stream_reader_find(
@@ -650,6 +654,12 @@ uint64_t stream_first_needed(const struct fsm *);
 /* streamscan.c */
 enum wire_status streamscan_begin(const struct fsm *, struct mp_span method,
     struct mp_span params, bool over, struct fsm_scan *, struct wire_error *);
+/*
+ * Advance s->index over a part of the log that has no records for the scan.
+ * `entries` is the reply so far.
+ */
+struct fsm_need streamscan_seek(
+    const struct fsm *, struct fsm_scan *s, const struct mp_buf *entries);
 bool streamscan_take(const struct fsm *, struct fsm_scan *,
     const struct fsm_command *, struct mp_buf *entries);
 enum wire_status streamscan_end(const struct fsm *, const struct fsm_scan *,
