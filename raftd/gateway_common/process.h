@@ -75,6 +75,8 @@ struct process_service {
 	void (*add_tables)(struct process *, struct fixed_tables *);
 	/* Add the users that have Kafka groups.  This can be NULL. */
 	void (*add_users)(struct process *, struct gateway_users *);
+	/* Return the encoded lag of readers, or nothing.  This can be NULL. */
+	struct mp_span (*get_lag)(struct process *);
 	/* The service can attach state to an upstream.  is_used() returns true
 	 * while this state is in use, and free_state() frees it.  NULL: there
 	 * is no such state. */

@@ -18,6 +18,7 @@
 #include "raftd/kafka/cluster/kafka_cluster.h"
 #include "raftd/kafka/cluster/listeners.h"
 #include "raftd/kafka/cluster/spread_leaders.h"
+#include "raftd/kafka/consumers/lag_report.h"
 #include "raftd/kafka/coordinator/coordinator_slots.h"
 #include "raftd/kafka/coordinator/group_settings.h"
 #include "raftd/kafka/login/users.h"
@@ -82,6 +83,7 @@ struct kafka {
 	struct cleaner cleaner;
 	struct delivery delivery[DELIVERIES_MAX];
 	struct transaction_expiry expiry;
+	struct lag_report lag;
 	struct own_call newgroup;
 	struct read_queue *reads;
 	struct shared_reads *shared_reads; /* NULL: raftd has passed none */

@@ -167,6 +167,7 @@ poll_raftd(struct kafka *k, bool all)
 	partitions_adopt_topics(k);
 	cleaner_poll(k);
 	transaction_expiry_poll(k);
+	lag_report_poll(k);
 }
 
 static bool

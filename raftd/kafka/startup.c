@@ -31,6 +31,7 @@ read_kafka_settings(struct process *d, const struct mp_map *m)
 	       mp_opt_u64(m, "heartbeat_min_ms",
 		   &k->group_min_ms[GROUP_INTERVAL]) == 0 &&
 	       mp_opt_bool(m, "insecure", &k->is_insecure) == 0 &&
+	       mp_opt_bool(m, "metrics", &k->lag.is_wanted) == 0 &&
 	       mp_get_u64(m, "access", &k->rules.wanted) == 0 &&
 	       listeners_read_names(&k->listeners, m) &&
 	       mp_get_bool(m, "creates", &k->creates_topics) == 0;
@@ -66,6 +67,14 @@ add_kafka_users(struct process *d, struct gateway_users *users)
 	consumer_groups_add_users(kafka_of(d)->groups, users);
 }
 
+static struct mp_span
+get_kafka_lag(struct process *d)
+{
+	const struct mp_buf *table = &kafka_of(d)->lag.table;
+
+	return mp_span(table->data, table->len);
+}
+
 static void
 add_kafka_tables(struct process *d, struct fixed_tables *list)
 {
@@ -99,6 +108,7 @@ stop_kafka(struct process *d)
 	partitions_close(k);
 	topic_ids_close(&k->index);
 	cleaner_close(k);
+	lag_report_close(&k->lag);
 	slots_close(k);
 	coordinator_close(k);
 	tails_free(k->tails);
@@ -116,6 +126,7 @@ const struct process_service kafka_service = {
     .tick = tick_kafka,
     .add_tables = add_kafka_tables,
     .add_users = add_kafka_users,
+    .get_lag = get_kafka_lag,
     .review_blocks = request_abandon_blocked,
     .expect_rules = expect_rules,
     .on_notice = poll_handle_notice,

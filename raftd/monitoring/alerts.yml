@@ -70,3 +70,7 @@ groups:
   - alert: RaftNetworkSlow
     expr: raftd_peer_rtt_seconds > 0.1
     for: 5m
+  # The server that reports a reader changes with the leader.
+  - alert: RaftReaderBehind
+    expr: max without (instance) (raftd_reader_retention_ratio) >= 0.8
+    for: 1m

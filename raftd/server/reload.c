@@ -276,6 +276,7 @@ reload_get_gateway_options(
 	    .has_logins =
 		f == GATEWAY_KAFKA ? c->kafka_login : c->gateway_login,
 	    .is_insecure = c->insecure,
+	    .has_metrics = c->http[0] != '\0',
 	    .access_version = s->rules.version,
 	    .value_len_max = c->host.value_len_max,
 	    .batch_len_max = c->host.batch_len_max,

@@ -25,6 +25,7 @@
 #include "raftd/server/clients/client_memory.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/host_env.h"
+#include "raftd/server/monitor/lag_metrics.h"
 #include "raftd/server/monitor/monitor.h"
 #include "raftd/server/os/clocks.h"
 #include "raftd/server/os/fdpass.h"
@@ -707,6 +708,7 @@ server_close_connections(struct server *s)
 		net_listener_close(&s->kafka_listener[i]);
 	net_listener_close(&s->internal);
 	http_free(s->monitor.http);
+	lag_metrics_free(s->monitor.lag);
 	groups_free(s->groups);
 	if (s->channel != NULL)
 		event_free(s->channel);

@@ -32,6 +32,7 @@
 #include "raftd/server/conf/start_advice.h"
 #include "raftd/server/host_env.h"
 #include "raftd/server/monitor/group_pages.h"
+#include "raftd/server/monitor/lag_metrics.h"
 #include "raftd/server/monitor/line_file.h"
 #include "raftd/server/monitor/monitor.h"
 #include "raftd/server/monitor/span_writer.h"
@@ -250,6 +251,8 @@ start_gateways(struct server *s, struct errtext *et)
 			continue;
 		}
 		reload_get_gateway_options(s, i, &opt);
+		if (i == GATEWAY_KAFKA)
+			opt.lag = &s->monitor.kafka_lag;
 		ret = gateway_process_new(s->base, &opt,
 		    &s->monitor.gateways_refused, &s->gateway[i], et);
 	}
@@ -600,6 +603,9 @@ open_monitor(struct server *s)
 	s->monitor.is_group_process = s->group_process != NULL;
 	s->monitor.group = s->group_process != NULL ? s->group_process->group
 						    : HOST_GROUP_DEFAULT;
+	s->monitor.lag = lag_metrics_new(s->base, s->host);
+	if (s->monitor.lag == NULL)
+		return -ENOMEM;
 	storage_measure(s->storage);
 	ret = http_new(
 	    s->base, &s->http, monitor_page, &s->monitor, &s->monitor.http);

@@ -1,6 +1,6 @@
 /*
- * send_report.c - report the fixed tables, the users and the refused
- * connections of a gateway to its raftd.
+ * send_report.c - report the fixed tables, the users, the refused connections
+ * and the lag of a gateway to its raftd.
  */
 #include "raftd/gateway_common/os/send_report.h"
 
@@ -37,6 +37,19 @@ put_users(struct mp_buf *b, struct process *d)
 }
 
 static void
+put_lag(struct mp_buf *b, struct process *d)
+{
+	const struct mp_span lag = d->service->get_lag != NULL
+				       ? d->service->get_lag(d)
+				       : mp_span(NULL, 0);
+
+	if (lag.len > 0)
+		mp_put_raw(b, lag.p, lag.len);
+	else
+		mp_put_nil(b);
+}
+
+static void
 send_report_cb(void *ctx)
 {
 	struct report_sender *s = ctx;
@@ -46,7 +59,9 @@ send_report_cb(void *ctx)
 
 	d->service->add_tables(d, &list);
 	mp_buf_init(&b);
-	mp_put_map(&b, 3);
+	mp_put_map(&b, 4);
+	mp_put_str(&b, "lag");
+	put_lag(&b, d);
 	mp_put_str(&b, "users");
 	put_users(&b, d);
 	mp_put_kv_u64(&b, "refused", d->refused);

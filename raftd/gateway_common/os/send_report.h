@@ -1,6 +1,6 @@
 /*
- * send_report.h - report the fixed tables, the users and the refused
- * connections of a gateway to its raftd.
+ * send_report.h - report the fixed tables, the users, the refused connections
+ * and the lag of a gateway to its raftd.
  *
  * The report uses the control channel, which works even if raftd accepts no
  * more clients.  raftd/server/children/start_gateways.h has the format.

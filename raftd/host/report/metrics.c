@@ -424,3 +424,9 @@ host_known_leader(const struct host *h)
 {
 	return h->st.leader;
 }
+
+bool
+host_leads_streams(const struct host *h)
+{
+	return h->ops->log != NULL && h->st.role == RAFT_LEADER;
+}

@@ -26,8 +26,8 @@
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/net.h"
 
-/* enough for FIXED_TABLES_MAX tables and GATEWAY_USERS_MAX users */
-#define REPORT_LEN_MAX 65536
+/* enough for FIXED_TABLES_MAX tables, GATEWAY_USERS_MAX users and the lag */
+#define REPORT_LEN_MAX 131072
 /* all sockets but the first one of the main listener */
 #define FURTHER_MAX ((1 + KAFKA_LISTENERS_MAX) * LISTENER_SOCKETS_MAX - 1)
 static_assert(3 + FURTHER_MAX <= CHILD_FDS_MAX);
@@ -47,6 +47,7 @@ struct gateway_process {
 	struct event report; /* added while the channel is open */
 	struct fixed_tables tables;
 	struct mp_buf users;
+	struct mp_buf *lag;	 /* borrowed, or NULL */
 	uint64_t refused;	 /* in the last report of this process */
 	uint64_t *refused_total; /* borrowed */
 	struct policy_link policy;
@@ -115,6 +116,7 @@ pack_settings(struct mp_buf *b, const struct gateway_options *o)
 	mp_put_kv_u64(b, "access", o->access_version);
 	mp_put_kv_bool(b, "login", o->has_logins);
 	mp_put_kv_bool(b, "insecure", o->is_insecure);
+	mp_put_kv_bool(b, "metrics", o->has_metrics);
 	mp_put_str(b, "listeners");
 	mp_put_array(b, o->named_count);
 	for (unsigned i = 0; i < o->named_count; i++)
@@ -128,6 +130,18 @@ pack_settings(struct mp_buf *b, const struct gateway_options *o)
 	}
 }
 
+/* Replace a buffer's content by an encoded value of a report. */
+static void
+copy_field(struct mp_buf *b, const struct mp_map *report, const char *key)
+{
+	struct mp_span value;
+	struct mp_cur c;
+
+	mp_buf_reset(b);
+	if (mp_get(report, key, &c) == 0 && mp_read_raw(&c, &value) == 0)
+		mp_put_raw(b, value.p, value.len);
+}
+
 static void
 report_cb(evutil_socket_t fd, short what, void *arg)
 {
@@ -135,7 +149,6 @@ report_cb(evutil_socket_t fd, short what, void *arg)
 	uint8_t data[REPORT_LEN_MAX];
 	const ssize_t n = recv(fd, data, sizeof(data), 0);
 	struct mp_cur c = mp_cur(data, n > 0 ? (size_t)n : 0);
-	struct mp_span users;
 	struct mp_map m;
 	uint64_t refused;
 
@@ -150,9 +163,9 @@ report_cb(evutil_socket_t fd, short what, void *arg)
 		return;
 	*g->refused_total += refused - g->refused;
 	g->refused = refused;
-	mp_buf_reset(&g->users);
-	if (mp_get(&m, "users", &c) == 0 && mp_read_raw(&c, &users) == 0)
-		mp_put_raw(&g->users, users.p, users.len);
+	copy_field(&g->users, &m, "users");
+	if (g->lag != NULL)
+		copy_field(g->lag, &m, "lag");
 }
 
 static void
@@ -163,6 +176,8 @@ close_channel(struct gateway_process *g)
 	g->channel = -1;
 	g->tables.count = 0;
 	mp_buf_release(&g->users);
+	if (g->lag != NULL)
+		mp_buf_release(g->lag);
 	g->refused = 0;
 	g->policy = (struct policy_link){0};
 }
@@ -294,6 +309,7 @@ gateway_process_new(struct event_base *base, const struct gateway_options *o,
 	g->name = o->name;
 	g->channel = -1;
 	g->refused_total = refused;
+	g->lag = o->lag;
 	g->listener = get_first_socket(o->listener[0]);
 	g->shared_reads_fd = o->shared_reads_fd;
 	mp_buf_init(&g->settings);

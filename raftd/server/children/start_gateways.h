@@ -28,6 +28,7 @@
  *	access		version of the access rules; 0: there are none
  *	login		true: a client without a certificate must log in
  *	insecure	true: accept passwords without TLS
+ *	metrics		true: raftd serves metrics, so report the lag
  *	listeners	names of the further listeners, in their order
  *	sockets		for each additional socket, the number of its listener:
  *			0 for the main one, 1 for the first name, and so on
@@ -42,6 +43,7 @@
  *	tables		its fixed tables, see raftctl/lib/wire/fixed_tables.h
  *	users		see raftctl/lib/wire/gateway_users.h
  *	refused		connections that it has refused, or closed to make room
+ *	lag		nil, or see raftctl/lib/lag/lag_table.h
  *
  * raftd-kafka also inherits the memory of raftctl/lib/wire/shared_reads.h, and
  * the listeners of raftctl/lib/wire/kafka_listeners.h.  If a listener has
@@ -87,9 +89,12 @@ struct gateway_options {
 	uint64_t partitions, election_ms;
 	uint64_t session_min_ms, heartbeat_min_ms;
 	bool creates;
-	bool has_logins, is_insecure;
+	bool has_logins, is_insecure, has_metrics;
 	uint64_t access_version;
 	struct tls_files tls;
+	/* Has the reported lag while the program runs, or is NULL.  It must
+	 * stay valid like the listeners. */
+	struct mp_buf *lag;
 };
 
 struct blocks;

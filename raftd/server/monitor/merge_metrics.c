@@ -46,7 +46,10 @@ put_text(struct mp_buf *b, const char *text)
 	mp_put_raw(b, text, strlen(text));
 }
 
-/* Append a sample, NAME{LABELS} VALUE, with the group as its first label. */
+/*
+ * Append a sample, NAME{LABELS} VALUE, with the group as its first label.  A
+ * sample that describes another group has that label already.
+ */
 static void
 put_sample(struct mp_buf *b, const char *line, size_t len, const char *group)
 {
@@ -54,6 +57,10 @@ put_sample(struct mp_buf *b, const char *line, size_t len, const char *group)
 
 	if (name >= len)
 		return;
+	if (strncmp(line + name, "{group=", strlen("{group=")) == 0) {
+		mp_put_raw(b, line, len + 1);
+		return;
+	}
 	mp_put_raw(b, line, name);
 	put_text(b, "{group=\"");
 	put_text(b, group);

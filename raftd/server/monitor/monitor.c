@@ -15,6 +15,7 @@
 #include "raftd/server/children/local_groups.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/monitor/group_pages.h"
+#include "raftd/server/monitor/lag_metrics.h"
 #include "raftd/server/monitor/merge_metrics.h"
 #include "raftd/server/monitor/span_writer.h"
 #include "raftd/server/monitor/status_page.h"
@@ -205,6 +206,8 @@ put_metrics(
 	struct http_stat st;
 
 	host_metrics(m->host, b);
+	lag_metrics_put(
+	    m->lag, mp_span(m->kafka_lag.data, m->kafka_lag.len), b);
 	put_verdict(m, groups, b);
 	put_clients(m, b);
 	put_peers(m->peers, b);

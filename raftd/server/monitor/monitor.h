@@ -22,6 +22,7 @@
 
 struct groups;
 struct host;
+struct lag_metrics;
 struct peers;
 struct service;
 struct span_writer;
@@ -49,6 +50,8 @@ struct monitor {
 	struct table_log tables;
 	uint64_t tables_due_ns;	   /* time of their next check */
 	uint64_t gateways_refused; /* connections, see start_gateways.h */
+	struct lag_metrics *lag;
+	struct mp_buf kafka_lag; /* the last report of raftd-kafka */
 };
 
 /*

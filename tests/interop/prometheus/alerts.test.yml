@@ -237,3 +237,17 @@ tests:
     eval_time: 11m
     exp_alerts:
     - exp_labels: {instance: a}
+- name: retention threatens one reader, whose group changes its leader
+  interval: 1m
+  input_series:
+  - series: raftd_reader_retention_ratio{instance="a",topic="t",reader="slow"}
+    values: 0.5 0.8 stale
+  - series: raftd_reader_retention_ratio{instance="b",topic="t",reader="slow"}
+    values: _ _ 0.9 1
+  - series: raftd_reader_retention_ratio{instance="a",topic="t",reader="fast"}
+    values: 0.79x3
+  alert_rule_test:
+  - alertname: RaftReaderBehind
+    eval_time: 2m
+    exp_alerts:
+    - exp_labels: {topic: t, reader: slow}
