@@ -11,6 +11,7 @@
 #include "raftctl/command/inspect/check_groups.h"
 #include "raftctl/command/inspect/check_links.h"
 #include "raftctl/command/inspect/check_listeners.h"
+#include "raftctl/command/inspect/check_readers.h"
 #include "raftctl/command/inspect/check_rules.h"
 #include "raftctl/command/inspect/check_stores.h"
 #include "raftctl/command/inspect/check_users.h"
@@ -521,6 +522,7 @@ check_cluster(
 	check_digests(f, s, replicas);
 	check_stores(f, s, replicas);
 	check_prefixes(cli, f, s, replicas);
+	check_readers(cli, f, s, replicas);
 	check_erasure(f, s, replicas);
 	check_users(cli, f, s, replicas, slow_ms);
 	json_decref(replicas);

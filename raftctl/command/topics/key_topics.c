@@ -82,6 +82,19 @@ is_wanted(const struct pass *p, struct mp_span key, struct mp_span value)
 	       (p->topic.len == 0 || topic.len == p->topic.len);
 }
 
+/* Pass an entry or a position to the callback.  Return false to stop. */
+static bool
+run_callback(const struct pass *p, struct mp_span key, struct mp_span value)
+{
+	if (!p->wants_positions)
+		return p->cb(topic_of(key),
+		    mp_span(key.p + key.len - ENTRY_ID_LEN, ENTRY_ID_LEN),
+		    p->ctx);
+	return !is_id(value) ||
+	       p->cb(mp_span(key.p + p->prefix.len, key.len - p->prefix.len),
+		   value, p->ctx);
+}
+
 static enum wire_status
 take_records(struct pass *p, struct mp_cur records, uint32_t count)
 {
@@ -103,10 +116,7 @@ take_records(struct pass *p, struct mp_cur records, uint32_t count)
 		if (p->cb == NULL) {
 			mp_put_bin(&p->doomed, key.p, key.len);
 			p->doomed_count++;
-		} else if (!p->cb(topic_of(key),
-			       mp_span(key.p + key.len - ENTRY_ID_LEN,
-				   ENTRY_ID_LEN),
-			       p->ctx)) {
+		} else if (!run_callback(p, key, value)) {
 			p->has_more = false;
 			break;
 		}
@@ -217,6 +227,19 @@ key_topic_scan(struct topic_cluster *c, struct topic_group *g,
 	    .cluster = c, .group = g, .topic = topic, .cb = cb, .ctx = ctx};
 
 	return run_pass(p, topic, "/");
+}
+
+enum wire_status
+key_topic_scan_readers(struct topic_cluster *c, struct topic_group *g,
+    struct mp_span topic, key_topic_cb *cb, void *ctx)
+{
+	const struct pass p = {.cluster = c,
+	    .group = g,
+	    .wants_positions = true,
+	    .cb = cb,
+	    .ctx = ctx};
+
+	return run_pass(p, topic, "@");
 }
 
 static bool

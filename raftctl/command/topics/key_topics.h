@@ -24,6 +24,9 @@ enum wire_status key_topics_sample(struct topic_cluster *, struct topic_group *,
 /* Run the callback for each entry of one topic. */
 enum wire_status key_topic_scan(struct topic_cluster *, struct topic_group *,
     struct mp_span topic, key_topic_cb *, void *ctx);
+/* Run it for each reader of one topic, with its name and its position. */
+enum wire_status key_topic_scan_readers(struct topic_cluster *,
+    struct topic_group *, struct mp_span topic, key_topic_cb *, void *ctx);
 enum wire_status key_topic_exists(struct topic_cluster *, struct topic_group *,
     struct mp_span topic, bool *exists);
 /*

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "raftctl/command/readers/show_readers.h"
 #include "raftctl/command/topics/key_topics.h"
 #include "raftctl/lib/base/array.h"
 #include "raftctl/lib/base/clock.h"
@@ -55,6 +56,7 @@ struct survey {
 	uint64_t until_ms; /* deadline of a search for names; 0: none */
 	/* only for `show`: */
 	json_t *ranges, *settings;
+	struct shown_readers readers;
 };
 
 /* ---- collecting ---------------------------------------------------------- */
@@ -111,7 +113,7 @@ count_entry_cb(struct mp_span topic, struct mp_span id, void *ctx)
 	struct survey *v = ctx;
 	struct share *s = v->count > 0 ? &v->share[v->count - 1] : NULL;
 
-	(void)id;
+	readers_count_entry(&v->readers, id);
 	if (s == NULL || s->group != v->group ||
 	    mp_span_compare(name_of(s), topic) != 0)
 		s = add_share(v, topic, v->group);
@@ -262,6 +264,7 @@ release_survey(struct survey *v)
 	free(v->failed);
 	json_decref(v->ranges);
 	json_decref(v->settings);
+	readers_release(&v->readers);
 }
 
 /* ---- rows ---------------------------------------------------------------- */
@@ -574,8 +577,12 @@ add_plain_group(struct survey *v, struct topic_group *g, struct mp_span name)
 	enum wire_status st;
 
 	v->group = g;
-	if (!g->is_streams)
+	if (!g->is_streams) {
+		readers_check(&v->readers, v->cluster,
+		    key_topic_scan_readers(
+			v->cluster, g, name, readers_add_key_cb, &v->readers));
 		return key_topic_scan(v->cluster, g, name, count_entry_cb, v);
+	}
 	st = topic_describe(v->cluster, g, name, &t);
 	if (t.name.len == 0)
 		return st;
@@ -644,7 +651,8 @@ show_topic(
 	struct survey v = {.cli = cli,
 	    .cluster = c,
 	    .ranges = json_array(),
-	    .settings = json_object()};
+	    .settings = json_object(),
+	    .readers.cli = cli};
 	json_t *j = t->kind == TOPIC_KAFKA ? describe_kafka(&v, t)
 					   : describe_plain(&v, t);
 	struct output_table table;
@@ -652,11 +660,19 @@ show_topic(
 	if (j != NULL) {
 		(void)json_object_set(j, "settings", v.settings);
 		(void)json_object_set(j, "ranges", v.ranges);
+		if (t->kind != TOPIC_KEYS)
+			readers_add_streams(&v.readers, c, t->name,
+			    t->kind == TOPIC_KAFKA ? &t->record : NULL,
+			    t->kind == TOPIC_KAFKA ? NULL : t->group[0],
+			    v.failed, v.failures);
+		readers_set_fields(&v.readers, j);
 		output_begin(&table, cli->format, topic_columns);
 		output_record(&table, j);
 		output_end(&table);
-		if (table.format == OUTPUT_TEXT)
+		if (table.format == OUTPUT_TEXT) {
 			print_details(&v);
+			readers_print(&v.readers);
+		}
 	}
 	release_survey(&v);
 	return v.status;

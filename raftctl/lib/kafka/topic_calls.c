@@ -55,23 +55,29 @@ topic_fail_call(struct topic_cluster *c, const struct topic_group *g,
 
 /* ---- calls --------------------------------------------------------------- */
 
-static enum wire_status
-connect_group(struct topic_cluster *c, struct topic_group *g)
+/* Open a connection like client_sync_open_beside(). */
+static int
+open_group(struct topic_cluster *c, struct topic_group *g,
+    struct client_sync *owner, struct errtext *et)
 {
 	struct client_config config = c->config;
-	struct errtext et = {""};
 	char number[12];
-	int error;
 
-	if (g->sync != NULL)
-		return WIRE_OK;
 	/* A group that is created later can have the same name. */
 	(void)snprintf(number, sizeof(number), "%u", g->id);
 	config.group = g->id != 0 ? number : g->name;
 	config.finds_replicas = true;
 	if (c->first->sync != NULL)
 		config.first = client_sync_server(c->first->sync);
-	error = client_sync_open(&config, &g->sync, &et);
+	return client_sync_open_beside(owner, &config, &g->sync, et);
+}
+
+static enum wire_status
+connect_group(struct topic_cluster *c, struct topic_group *g)
+{
+	struct errtext et = {""};
+	const int error = g->sync == NULL ? open_group(c, g, NULL, &et) : 0;
+
 	if (error == -ENOMEM)
 		return topic_fail_memory(c);
 	if (error < 0)
@@ -205,13 +211,19 @@ topic_cluster_open(struct topic_cluster *c, const struct client_config *config,
 void
 topic_cluster_close(struct topic_cluster *c)
 {
+	/* Other groups can use its event loop, so close group 1 last. */
+	struct client_sync *first = c->first != NULL ? c->first->sync : NULL;
+
 	while (!STAILQ_EMPTY(&c->groups)) {
 		struct topic_group *g = STAILQ_FIRST(&c->groups);
 
 		STAILQ_REMOVE_HEAD(&c->groups, link);
-		client_sync_close(g->sync);
+		if (g->sync != first)
+			client_sync_close(g->sync);
 		free(g);
 	}
+	c->first = NULL;
+	client_sync_close(first);
 	mp_buf_release(&c->answer.result);
 }
 
@@ -360,6 +372,19 @@ put_listing(struct mp_buf *b, struct mp_span prefix, struct mp_span after,
 		mp_put_kv_u64(b, "brief", 1);
 }
 
+static void
+read_has_readers(struct topic_group *g, struct mp_span result)
+{
+	struct mp_cur c = mp_cur_span(result);
+	struct mp_map m;
+	bool has_readers;
+
+	if (mp_read_mapping(&c, &m) == 0 &&
+	    mp_get_bool(&m, "has_readers", &has_readers) == 0)
+		g->readers =
+		    has_readers ? TOPIC_READERS_SOME : TOPIC_READERS_NONE;
+}
+
 static enum wire_status
 read_page(struct topic_cluster *c, struct topic_group *g, struct mp_span prefix,
     struct mp_span after, bool is_exact, struct topic_page *p)
@@ -444,9 +469,46 @@ topic_describe(struct topic_cluster *c, struct topic_group *g,
 	    read_page(c, g, topic, mp_span(NULL, 0), true, &p);
 
 	*t = (struct topic_listing){.parts = 0};
+	g->readers = TOPIC_READERS_UNKNOWN;
+	if (st == WIRE_OK)
+		read_has_readers(
+		    g, mp_span(c->answer.result.data, c->answer.result.len));
 	if (st == WIRE_OK && p.left > 0)
 		st = topic_next(c, &p, t);
 	if (st != WIRE_OK || mp_span_compare(t->name, topic) != 0)
 		*t = (struct topic_listing){.parts = 0};
 	return st;
+}
+
+static void
+has_readers_cb(const struct client_reply *r, void *group)
+{
+	if (r->status == WIRE_OK)
+		read_has_readers(group, r->result);
+}
+
+void
+topic_ask_for_readers(
+    struct topic_cluster *c, struct mp_span topic, uint32_t timeout_ms)
+{
+	struct errtext et = {""};
+	struct topic_group *g;
+	struct mp_buf b;
+
+	put_listing(&b, topic, mp_span(NULL, 0), true, true);
+	STAILQ_FOREACH (g, &c->groups, link) {
+		if (!g->is_streams || g->readers != TOPIC_READERS_UNASKED)
+			continue;
+		g->readers = TOPIC_READERS_UNKNOWN;
+		if (!b.failed &&
+		    (g->sync != NULL ||
+			open_group(c, g, c->first->sync, &et) == 0))
+			(void)client_call(client_sync_client(g->sync),
+			    "stream.topics", mp_span(b.data, b.len),
+			    CLIENT_READ, timeout_ms, has_readers_cb, g);
+	}
+	STAILQ_FOREACH (g, &c->groups, link)
+		if (g->sync != NULL)
+			client_sync_finish(g->sync);
+	mp_buf_release(&b);
 }

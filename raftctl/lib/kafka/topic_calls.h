@@ -20,10 +20,19 @@
 
 #define TOPIC_NAME_MAX 255 /* in a stream group */
 
+/* Whether a stream group stores positions in the topic that was described. */
+enum topic_readers {
+	TOPIC_READERS_UNASKED,
+	TOPIC_READERS_UNKNOWN, /* after an error, or from version 1.16 */
+	TOPIC_READERS_NONE,
+	TOPIC_READERS_SOME,
+};
+
 struct topic_group {
 	uint32_t id;
 	char name[REGISTRY_NAME_MAX + 1]; /* or the number, if it is unknown */
 	bool is_streams;
+	enum topic_readers readers;
 	uint64_t replicas; /* set by topic_read_status() */
 	uint64_t level;	   /* set by a listing of its topics; 0: unknown */
 	struct client_sync *sync;
@@ -129,5 +138,11 @@ enum wire_status topic_next_part(
 /* Describe one topic.  A missing topic is not an error. */
 enum wire_status topic_describe(struct topic_cluster *, struct topic_group *,
     struct mp_span topic, struct topic_listing *);
+/*
+ * Set `readers` of the stream groups that topic_describe() has not asked.  The
+ * calls run at the same time.
+ */
+void topic_ask_for_readers(
+    struct topic_cluster *, struct mp_span topic, uint32_t timeout_ms);
 
 #endif
