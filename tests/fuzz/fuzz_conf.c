@@ -36,7 +36,11 @@ check_settings(const struct conf *c)
 	assert(c->dir[0] != '\0' && memchr(c->dir, '\0', sizeof(c->dir)));
 	assert(c->name[0] != '\0' && memchr(c->name, '\0', sizeof(c->name)));
 	assert(memchr(c->cluster, '\0', sizeof(c->cluster)));
-	check_address(c->peer);
+	if (c->is_single)
+		assert(c->peer[0] == '\0' && c->join_count == 0 &&
+		       c->bootstrap_count == 0);
+	else
+		check_address(c->peer);
 	assert(c->client_count >= 1 && c->client_count <= CONF_CLIENTS_MAX);
 	for (unsigned i = 0; i < c->client_count; i++)
 		check_address(c->client[i]);

@@ -30,7 +30,7 @@ int single_check_directory(const struct conf *, struct errtext *);
 int single_mark(const struct conf *, struct errtext *);
 /* Delete SINGLE_FILE, if it exists.  Return 0 or -errno. */
 int single_unmark(struct disk *, struct errtext *);
-/* Return -EINVAL if SINGLE_FILE lies next to the data of a member, or else 0. */
+/* Return -EINVAL if the opened data is that of a member, or else 0. */
 int single_check_data(const struct host *, struct errtext *);
 /* Print how to reach the server at this client address. */
 void single_print_welcome(const char *address, FILE *);

@@ -247,4 +247,24 @@ wait_for 30 status_shows '.warnings != []' -s "$T/c"
 ok "doctor warns of a nearly full disk" warns || show disk.log
 is "the log warns once of a nearly full disk" \
     "$(grep -c 'level=warn event=disk_low' disk.log)" 1
+
+# ---- a single server in the directory of the service ------------------------
+
+mkdir -p etc/raftkit emptied
+cp /etc/ld.so.cache /etc/passwd etc
+echo "endpoints = /c" >etc/raftkit/client.conf
+echo "dir = $T/emptied" >etc/raftkit/1.conf
+printf 'dir = %s\nmistake\n' "$T/lost/" >etc/raftkit/2.conf
+with_service() { # DIR
+	# shellcheck disable=SC2016 # for the inner shell
+	unshare -m sh -c 'mount --bind etc /etc && exec raftd "$@"' _ \
+	    -d "$1" --check-config 2>&1
+	echo "status $?"
+}
+like "a single server refuses the service's empty directory" \
+    "$(with_service emptied)" \
+    '*/etc/raftkit/1.conf*status 78'
+like "it also refuses its lost directory" "$(with_service "$T/lost")" \
+    '*/etc/raftkit/2.conf*status 78'
+is "it accepts another directory" "$(with_service unrelated)" "status 0"
 end

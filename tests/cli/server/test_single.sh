@@ -196,24 +196,4 @@ is "the new servers have the data" \
     "$(raftctl -t 60s get key) $(raftctl -t 60s -g orders get fruit)" \
     "value fig"
 refuses "the first server cannot become single again" "server 1 of a" single
-
-# ---- the directory of the service -------------------------------------------
-
-needs "the directory of the service is refused" mount
-mkdir -p etc/raftkit emptied
-cp /etc/ld.so.cache /etc/passwd etc
-echo "endpoints = /c" >etc/raftkit/client.conf
-echo "dir = $T/emptied" >etc/raftkit/1.conf
-printf 'dir = %s\nmistake\n' "$T/lost/" >etc/raftkit/2.conf
-with_service() { # DIR
-	# shellcheck disable=SC2016 # for the inner shell
-	unshare -m sh -c 'mount --bind etc /etc && exec raftd "$@"' _ \
-	    -d "$1" --check-config 2>&1
-	echo "status $?"
-}
-like "the service's empty directory is refused" "$(with_service emptied)" \
-    '*/etc/raftkit/1.conf*status 78'
-like "so is its lost directory" "$(with_service "$T/lost")" \
-    '*/etc/raftkit/2.conf*status 78'
-is "another directory is accepted" "$(with_service new)" "status 0"
 end
