@@ -121,8 +121,7 @@ catch_up_print_lag(const struct cli *cli, struct catch_up *c,
 	c->printed_lag = m->lag;
 	c->printed_ms = mono_ms();
 	if (cli->subject != NULL)
-		(void)snprintf(
-		    group, sizeof(group), "group '%s': ", cli->subject);
+		(void)snprintf(group, sizeof(group), "'%s': ", cli->subject);
 	fprintf(stderr, "raftctl: %s%s: %s, %llu entries behind\n", group,
 	    member_name(m->id, server, name), m->voter ? "voter" : "learner",
 	    (unsigned long long)m->lag);

@@ -41,7 +41,7 @@ child $waiter
 wait_for 30 grep -q "entries behind" "$T/waiter"
 like "the progress names the server instead of the new member" \
     "$(grep "entries behind" "$T/waiter")" \
-    "raftctl: group 'big': the replica on server 4: learner, *"
+    "raftctl: 'big': the replica on server 4: learner, *"
 is "group cancel names the move" "$(raftctl group cancel -j | jq -r .group)" big
 is "it has removed the learner" "$(placed)" "big=1,2,3 small=1"
 wait $waiter
