@@ -13,7 +13,7 @@ struct request;
 
 /*
  * Write the list of usable brokers to the response.  The flags select the
- * fields Rack, which is the server's zone or null, and IsFenced, which is false.
+ * fields Rack, the server's zone or null, and IsFenced, which is always false.
  */
 void brokers_put(struct request *, bool has_racks, bool has_fences);
 

@@ -289,7 +289,7 @@ static void
 read_deletion(struct request *r, struct part *p)
 {
 	p->topic = field_name(r);
-	p->number = kt_i8(&r->reader);
+	p->number = (uint8_t)kt_i8(&r->reader);
 	field_end(r);
 }
 
@@ -297,7 +297,7 @@ static void
 read_upsertion(struct request *r, struct part *p)
 {
 	p->topic = field_name(r);
-	p->number = kt_i8(&r->reader);
+	p->number = (uint8_t)kt_i8(&r->reader);
 	p->is_new = true;
 	p->data = mp_span(r->reader.p, (size_t)(r->reader.end - r->reader.p));
 	(void)read_credential(&r->reader);
