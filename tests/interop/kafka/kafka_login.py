@@ -304,6 +304,8 @@ def credentials():
     # No mechanism accepts a password that was replaced.
     check(alter(boss, credential("native", "fresh"), ["other", 1], ["new", 2]),
           {"native": 0, "other": 0, "new": 0})
+    check(described(boss, "native", "other"),
+          {"native": {1: 4096}, "other": {2: 4096}})
     check(login("native", "secret"), [58, 58, 58])
     check(login("native", "fresh"), [58, 0, 58])
     check(login("other", "secret"), [58, 58, 0])
