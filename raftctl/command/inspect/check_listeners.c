@@ -1,7 +1,10 @@
 /*
- * check_listeners.c - find servers that lack a Kafka listener, for `doctor`.
+ * check_listeners.c - find servers that lack a Kafka listener or share its
+ * address, for `doctor`.
  */
 #include "raftctl/command/inspect/check_listeners.h"
+
+#include <string.h>
 
 static json_t *
 get_listeners(const struct member_answer_row *row)
@@ -29,12 +32,61 @@ report_missing(
 		    id, name);
 }
 
+/*
+ * Return the address that a server advertises for a listener, or for the main
+ * one if `name` is NULL.  Return NULL if there is none, and for a wildcard,
+ * which stands for the server's own host.
+ */
+static const char *
+get_address(const struct member_answer_row *row, const char *name)
+{
+	static const char *const wildcard[] = {":", "0.0.0.0:", "[::]:"};
+	const char *address = json_string_value(
+	    name != NULL ? json_object_get(get_listeners(row), name)
+			 : json_object_get(row->status, "kafka"));
+
+	if (address == NULL || address[0] == '\0')
+		return NULL;
+	for (size_t i = 0; i < sizeof(wildcard) / sizeof(wildcard[0]); i++)
+		if (strncmp(address, wildcard[i], strlen(wildcard[i])) == 0)
+			return NULL;
+	return address;
+}
+
+/* Report each server that has the address of an earlier one. */
+static void
+check_addresses(
+    struct findings *f, const struct member_answers *s, const char *name)
+{
+	for (unsigned i = 1; i < s->count; i++) {
+		const char *address = get_address(&s->rows[i], name);
+
+		for (unsigned n = 0; n < i && address != NULL; n++) {
+			const char *other = get_address(&s->rows[n], name);
+
+			if (other == NULL || strcmp(address, other) != 0 ||
+			    s->rows[n].id == s->rows[i].id)
+				continue;
+			add_finding(f, "listener", false,
+			    "servers %llu and %llu both advertise the Kafka "
+			    "address %s, so clients cannot reach each leader; "
+			    "give each server its own address in '%s'",
+			    member_row_server(&s->rows[n]),
+			    member_row_server(&s->rows[i]), address,
+			    name != NULL ? "kafka-listener"
+					 : "kafka-advertise");
+			break;
+		}
+	}
+}
+
 void
 check_listeners(struct findings *f, const struct member_answers *s)
 {
 	json_t *all = json_object(), *address;
 	const char *name;
 
+	check_addresses(f, s, NULL);
 	for (unsigned i = 0; i < s->count; i++)
 		(void)json_object_update(all, get_listeners(&s->rows[i]));
 	json_object_foreach(all, name, address)
@@ -44,6 +96,7 @@ check_listeners(struct findings *f, const struct member_answers *s)
 			    json_object_get(get_listeners(&s->rows[i]), name) ==
 				NULL)
 				report_missing(f, &s->rows[i], name);
+		check_addresses(f, s, name);
 	}
 	json_decref(all);
 }

@@ -1,5 +1,6 @@
 /*
- * check_listeners.h - find servers that lack a Kafka listener, for `doctor`.
+ * check_listeners.h - find servers that lack a Kafka listener or share its
+ * address, for `doctor`.
  */
 #ifndef RAFTCTL_COMMAND_INSPECT_CHECK_LISTENERS_H
 #define RAFTCTL_COMMAND_INSPECT_CHECK_LISTENERS_H

@@ -97,6 +97,15 @@ serve 3 --kafka-listener "near=$ip:19293,far=$ip:19193/far3:3"
 ok "the clients get its address" \
     wait_for 60 gets 19191 ".brokers == $far + [\"far3:3\"]" || show got
 is "doctor is content" "$(findings)" ""
+kill "$(cat 3.pid)"
+wait "$(cat 3.pid)"
+serve 3 --kafka-advertise "$ip:19092" \
+    --kafka-listener "near=$ip:19293,far=$ip:19193/far1:1"
+has_findings() { findings | paste -sd '|' >got && grep -q '|' got; }
+wait_for 60 has_findings
+like "doctor reports servers that advertise the same address" "$(cat got)" \
+    "false servers 2 and 3 * $ip:19092, *'kafka-advertise'|\
+false servers 1 and 3 * far1:1, *'kafka-listener'"
 
 # The process of each stream group logs its reload, too, with the field "in".
 reloads() { # COUNT
