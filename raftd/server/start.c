@@ -603,7 +603,8 @@ open_monitor(struct server *s)
 	s->monitor.is_group_process = s->group_process != NULL;
 	s->monitor.group = s->group_process != NULL ? s->group_process->group
 						    : HOST_GROUP_DEFAULT;
-	s->monitor.lag = lag_metrics_new(s->base, s->host);
+	s->monitor.lag =
+	    lag_metrics_new(s->base, s->host, host_identity(s->host)->streams);
 	if (s->monitor.lag == NULL)
 		return -ENOMEM;
 	storage_measure(s->storage);

@@ -23,8 +23,8 @@ struct shown_readers {
 
 /*
  * Add the readers of a topic in stream groups.  The caller has described the
- * topic in all its groups, except for those that have failed.  A Kafka topic has
- * a `record`, and any other has its readers `only` in its own group.
+ * topic in all its groups, except for those that have failed.  A Kafka topic
+ * has a `record`, and any other has its readers `only` in its own group.
  */
 void readers_add_streams(struct shown_readers *, struct topic_cluster *,
     struct mp_span topic, const struct topic_record *record,

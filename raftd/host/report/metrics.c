@@ -426,7 +426,7 @@ host_known_leader(const struct host *h)
 }
 
 bool
-host_leads_streams(const struct host *h)
+host_leads(const struct host *h)
 {
-	return h->ops->log != NULL && h->st.role == RAFT_LEADER;
+	return h->st.role == RAFT_LEADER;
 }

@@ -21,7 +21,6 @@ void host_metrics(struct host *, struct mp_buf *);
 const struct host_counters *host_counters(const struct host *);
 /* Return the ID of the leader, or 0 if it is unknown. */
 uint64_t host_known_leader(const struct host *);
-/* Return true if this server leads its group, which is a stream group. */
-bool host_leads_streams(const struct host *);
+bool host_leads(const struct host *);
 
 #endif

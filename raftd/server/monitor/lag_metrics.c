@@ -25,6 +25,7 @@ struct lag_metrics {
 	struct lag_table table;
 	struct mp_buf result; /* of the last complete survey */
 	uint64_t rest_until_ms;
+	bool has_streams;
 };
 
 /* ---- the survey ---------------------------------------------------------- */
@@ -59,7 +60,7 @@ static bool
 take_step(struct lag_metrics *l)
 {
 	static const struct timeval pause = {.tv_usec = 1000};
-	const bool leads = host_leads_streams(l->host);
+	const bool leads = host_leads(l->host);
 	struct lag_call call;
 	bool is_done;
 
@@ -95,13 +96,14 @@ begin_survey(struct lag_metrics *l)
 }
 
 struct lag_metrics *
-lag_metrics_new(struct event_base *base, const struct host *h)
+lag_metrics_new(struct event_base *base, const struct host *h, bool has_streams)
 {
 	struct lag_metrics *l = calloc(1, sizeof(*l));
 
 	if (l == nullptr)
 		return nullptr;
 	l->host = h;
+	l->has_streams = has_streams;
 	l->timer = evtimer_new(base, step_cb, l);
 	if (l->timer != nullptr)
 		return l;
@@ -202,7 +204,7 @@ void
 lag_metrics_put(
     struct lag_metrics *l, struct mp_span reported, struct mp_buf *b)
 {
-	if (!host_leads_streams(l->host)) {
+	if (!l->has_streams || !host_leads(l->host)) {
 		mp_buf_release(&l->result);
 		put_table(reported, b);
 		return;

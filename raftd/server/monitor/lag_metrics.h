@@ -21,7 +21,8 @@ struct host;
 struct lag_metrics;
 
 /* Return NULL if out of memory. */
-struct lag_metrics *lag_metrics_new(struct event_base *, const struct host *);
+struct lag_metrics *lag_metrics_new(
+    struct event_base *, const struct host *, bool has_streams);
 void lag_metrics_free(struct lag_metrics *);
 /* Append the metrics.  `reported` is the table of raftd-kafka, or empty. */
 void lag_metrics_put(
