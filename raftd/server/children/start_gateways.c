@@ -99,7 +99,7 @@ pack_settings(struct mp_buf *b, const struct gateway_options *o)
 	bool tls = o->tls.authority != NULL;
 
 	mp_buf_reset(b);
-	mp_put_map(b, 18 + (tls ? 3 : 0));
+	mp_put_map(b, 19 + (tls ? 3 : 0));
 	mp_put_kv_str(b, "socket", o->socket);
 	mp_put_kv_u64(b, "value_max", o->value_len_max);
 	mp_put_kv_u64(b, "batch_max", o->batch_len_max);
