@@ -19,13 +19,13 @@
 #include <stdint.h>
 
 #include "raftd/host/host.h"
-#include "raftd/server/clients/rule_set.h"
 #include "raftd/server/conf/conf.h"
 #include "raftd/server/conf/wildcard_hint.h"
 #include "raftd/server/monitor/monitor.h"
 #include "raftd/server/open_port.h"
 #include "raftd/server/os/fdpass.h"
 #include "raftd/server/os/net.h"
+#include "raftd/server/rules/rule_set.h"
 #include "raftd/server/spread_policy.h"
 #include "raftd/server/store_memory.h"
 

@@ -16,7 +16,7 @@
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/host/dispatch/method.h"
-#include "raftd/server/clients/access.h"
+#include "raftd/server/rules/access.h"
 #include "tests/unit/keys/kvhelp.h"
 
 /* part of all values that the client must not read */

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "raftd/server/clients/rule_set.h"
+#include "raftd/server/rules/rule_set.h"
 
 /* The start of FDPASS_POLICY.  The result of get_text() follows. */
 struct policy_head {

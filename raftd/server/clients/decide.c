@@ -7,7 +7,7 @@
 #include "raftctl/lib/wire/guard.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/args.h"
-#include "raftd/server/clients/rule_set.h"
+#include "raftd/server/rules/rule_set.h"
 
 bool
 decide_is_server(const struct sender *s)

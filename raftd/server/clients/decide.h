@@ -11,7 +11,7 @@
 #define RAFTD_SERVER_CLIENTS_DECIDE_H
 
 #include "raftd/host/host.h"
-#include "raftd/server/clients/access.h"
+#include "raftd/server/rules/access.h"
 
 struct sender {
 	const char *who;

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "raftd/fsm/args.h"
-#include "raftd/server/clients/access_internal.h"
+#include "raftd/server/rules/access_internal.h"
 
 #define NO_GROUP 0 /* only the rules for all groups apply to this number */
 

@@ -42,8 +42,8 @@
 #include "raftctl/lib/tls/tls.h"
 #include "raftctl/lib/wire/blocks.h"
 #include "raftd/host/host.h"
-#include "raftd/server/clients/rule_set.h"
 #include "raftd/server/os/net.h"
+#include "raftd/server/rules/rule_set.h"
 
 #define SERVICE_LISTENERS_MAX 5
 /*

@@ -15,7 +15,7 @@
 
 #include "raftctl/lib/wire/user_load.h"
 #include "raftd/host/requests/main_key.h"
-#include "raftd/server/clients/access.h"
+#include "raftd/server/rules/access.h"
 
 #define USER_FROM_MAX 64
 

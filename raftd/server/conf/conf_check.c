@@ -11,9 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftd/server/clients/access.h"
 #include "raftd/server/conf/certificates.h"
 #include "raftd/server/conf/setup_hints.h"
+#include "raftd/server/rules/access.h"
 
 bool
 conf_check_is_service(const char *file)

@@ -10,7 +10,6 @@
 
 #include "raftctl/lib/program/flush_output.h"
 #include "raftctl/lib/program/version.h"
-#include "raftd/server/clients/access.h"
 #include "raftd/server/conf/conf_check.h"
 #include "raftd/server/conf/conf_file.h"
 #include "raftd/server/conf/conf_mistakes.h"
@@ -19,6 +18,7 @@
 #include "raftd/server/conf/dependent_limits.h"
 #include "raftd/server/conf/parse_values.h"
 #include "raftd/server/conf/single_server.h"
+#include "raftd/server/rules/access.h"
 
 static int
 check_tls_files(const struct tls_files *files, struct errtext *et)

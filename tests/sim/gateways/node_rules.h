@@ -10,7 +10,7 @@
 #ifndef TESTS_SIM_GATEWAYS_NODE_RULES_H
 #define TESTS_SIM_GATEWAYS_NODE_RULES_H
 
-#include "raftd/server/clients/rule_set.h"
+#include "raftd/server/rules/rule_set.h"
 #include "tests/sim/gateways/world.h"
 
 /* Return true if the run has access files or stored rules. */

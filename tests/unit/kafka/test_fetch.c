@@ -10,7 +10,7 @@
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/protocol/kafka_types.h"
-#include "raftd/server/clients/access.h"
+#include "raftd/server/rules/access.h"
 #include "tests/common/recorded_calls.h"
 #include "tests/common/suite.h"
 

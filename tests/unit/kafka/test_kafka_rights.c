@@ -13,7 +13,7 @@
 #include "raftd/kafka/consumers/group_rights.h"
 #include "raftd/kafka/coordinator/consumer_group.h"
 #include "raftd/kafka/kafka.h"
-#include "raftd/server/clients/access.h"
+#include "raftd/server/rules/access.h"
 #include "tests/common/suite.h"
 
 #define TOPICS 10000

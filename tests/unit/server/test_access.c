@@ -10,7 +10,7 @@
 #include "raftd/fsm/kv/kv.h"
 #include "raftd/fsm/stream/stream.h"
 #include "raftd/host/dispatch/method.h"
-#include "raftd/server/clients/access.h"
+#include "raftd/server/rules/access.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvtext.h"
 

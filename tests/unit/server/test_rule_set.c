@@ -7,7 +7,7 @@
 
 #include "raftctl/lib/wire/guard.h"
 #include "raftd/fsm/kv/kv.h"
-#include "raftd/server/clients/rule_set.h"
+#include "raftd/server/rules/rule_set.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvtext.h"
 

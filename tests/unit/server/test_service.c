@@ -23,7 +23,7 @@
 #include "raftd/host/dispatch/method.h"
 #include "raftd/server/clients/accept.h"
 #include "raftd/server/clients/connection.h"
-#include "raftd/server/clients/overload/refuse_excess.h"
+#include "raftd/server/clients/refuse_excess.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/clients/socket_io.h"
 #include "raftd/server/os/clocks.h"

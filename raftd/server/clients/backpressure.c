@@ -1,7 +1,7 @@
 /*
  * backpressure.c - slow down the clients that send more than the host can do.
  */
-#include "raftd/server/clients/overload/backpressure.h"
+#include "raftd/server/clients/backpressure.h"
 
 bool
 backpressure_lacks_room(const struct conn *c)

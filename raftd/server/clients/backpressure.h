@@ -7,8 +7,8 @@
  * requests from lost ones.  If a client cancels requests, the socket would hide
  * further cancellations, and the host would work for nobody.
  */
-#ifndef RAFTD_SERVER_CLIENTS_OVERLOAD_BACKPRESSURE_H
-#define RAFTD_SERVER_CLIENTS_OVERLOAD_BACKPRESSURE_H
+#ifndef RAFTD_SERVER_CLIENTS_BACKPRESSURE_H
+#define RAFTD_SERVER_CLIENTS_BACKPRESSURE_H
 
 #include "raftd/server/clients/connection.h"
 

@@ -23,8 +23,8 @@
  *
  * Threads: the event thread.
  */
-#ifndef RAFTD_SERVER_CLIENTS_ACCESS_H
-#define RAFTD_SERVER_CLIENTS_ACCESS_H
+#ifndef RAFTD_SERVER_RULES_ACCESS_H
+#define RAFTD_SERVER_RULES_ACCESS_H
 
 #include <stdbool.h>
 #include <stdint.h>

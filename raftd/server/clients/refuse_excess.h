@@ -11,8 +11,8 @@
  * completes them.  The excess would age in the socket, where it cannot be
  * refused.  The service therefore reads more from a client that cancels.
  */
-#ifndef RAFTD_SERVER_CLIENTS_OVERLOAD_REFUSE_EXCESS_H
-#define RAFTD_SERVER_CLIENTS_OVERLOAD_REFUSE_EXCESS_H
+#ifndef RAFTD_SERVER_CLIENTS_REFUSE_EXCESS_H
+#define RAFTD_SERVER_CLIENTS_REFUSE_EXCESS_H
 
 #include "raftd/server/clients/connection.h"
 

@@ -1,7 +1,7 @@
 /*
  * access.c - access control: check requests against the access rules.
  */
-#include "raftd/server/clients/access.h"
+#include "raftd/server/rules/access.h"
 
 #include <errno.h>
 #include <pwd.h>
@@ -20,7 +20,7 @@
 #include "raftd/fsm/args.h"
 #include "raftd/fsm/kv/reserved.h"
 #include "raftd/host/dispatch/method.h"
-#include "raftd/server/clients/access_internal.h"
+#include "raftd/server/rules/access_internal.h"
 
 const char *const access_right_name[] = {
     [RIGHT_NONE] = "ask",

@@ -8,7 +8,7 @@
 
 #include "raftctl/lib/users/auth_table.h"
 #include "raftd/fsm/args.h"
-#include "raftd/server/clients/access_internal.h"
+#include "raftd/server/rules/access_internal.h"
 
 /* Add an administrator.  The array has room.  Return false if out of memory. */
 static bool

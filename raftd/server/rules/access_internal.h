@@ -2,10 +2,10 @@
  * access_internal.h - the form of access rules, for the files that build and
  * explain them.
  */
-#ifndef RAFTD_SERVER_CLIENTS_ACCESS_INTERNAL_H
-#define RAFTD_SERVER_CLIENTS_ACCESS_INTERNAL_H
+#ifndef RAFTD_SERVER_RULES_ACCESS_INTERNAL_H
+#define RAFTD_SERVER_RULES_ACCESS_INTERNAL_H
 
-#include "raftd/server/clients/access.h"
+#include "raftd/server/rules/access.h"
 
 /*
  * Each right includes the rights before it in this list.  Exception: `read` and

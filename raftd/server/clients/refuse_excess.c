@@ -1,10 +1,10 @@
 /*
  * refuse_excess.c - refuse the requests that an overloaded server cannot queue.
  */
-#include "raftd/server/clients/overload/refuse_excess.h"
+#include "raftd/server/clients/refuse_excess.h"
 
 #include "raftd/host/dispatch/method.h"
-#include "raftd/server/clients/overload/backpressure.h"
+#include "raftd/server/clients/backpressure.h"
 
 /* A cancellation affects its connection for this long. */
 #define IMPATIENT_NS UINT64_C(1000000000)

@@ -8,11 +8,11 @@
  *
  * Threads: the event thread.
  */
-#ifndef RAFTD_SERVER_CLIENTS_RULE_SET_H
-#define RAFTD_SERVER_CLIENTS_RULE_SET_H
+#ifndef RAFTD_SERVER_RULES_RULE_SET_H
+#define RAFTD_SERVER_RULES_RULE_SET_H
 
 #include "raftd/host/stored_rules.h"
-#include "raftd/server/clients/access.h"
+#include "raftd/server/rules/access.h"
 
 struct rule_set {
 	struct access *file, *stored; /* NULL: there are none */

@@ -1,7 +1,7 @@
 /*
  * rule_set.c - the access rules that one process enforces.
  */
-#include "raftd/server/clients/rule_set.h"
+#include "raftd/server/rules/rule_set.h"
 
 #include <errno.h>
 
