@@ -53,14 +53,19 @@ read_tls(struct process *d, const struct mp_map *m)
 	    .admits_anybody = d->has_logins};
 	struct errtext et = {""};
 	struct os_process *os = os_of(d);
+	struct mp_cur c;
 	int ret;
 
+	if (mp_get(m, "ca", &c) < 0)
+		return;
 	if (!read_text(m, "ca", ca, sizeof(ca)) ||
 	    !read_text(m, "cert", cert, sizeof(cert)) ||
 	    !read_text(m, "key", key, sizeof(key)))
-		return;
-	ret = os->tls == NULL ? tls_new(&f, &os->tls, &et)
-			      : tls_renew(os->tls, &f, &et);
+		ret = errtext(&et, -EINVAL, "a path is missing or too long");
+	else if (os->tls == NULL)
+		ret = tls_new(&f, &os->tls, &et);
+	else
+		ret = tls_renew(os->tls, &f, &et);
 	if (ret < 0)
 		print_error(d, "cannot load the TLS files", et.text);
 	/* If TLS was requested, never fall back to plain text. */
@@ -93,7 +98,8 @@ read_settings(struct process *d, const uint8_t *data, size_t len)
 	struct os_process *os = os_of(d);
 	struct mp_map m;
 
-	if (mp_read_mapping(&c, &m) < 0 ||
+	/* A map that ends early could lack the settings for TLS. */
+	if (mp_read_mapping(&c, &m) < 0 || c.p != c.end ||
 	    mp_get_u64(&m, "value_max", &value_max) < 0 ||
 	    mp_get_u64(&m, "connections", &connections) < 0 ||
 	    mp_opt_bool(&m, "login", &d->has_logins) < 0 ||
