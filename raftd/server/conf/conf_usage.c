@@ -7,10 +7,9 @@
 
 #include "raftd/server/conf/conf.h"
 
-#define SYNOPSIS                                                     \
-	"usage: raftd -d DIR [-c ADDR] [OPTIONS]\n"                  \
-	"       raftd -n ID -d DIR [-p ADDR] [-c ADDR] [OPTIONS]\n"  \
-	"             [--bootstrap ID=ADDR,... | --join ADDR,...]\n" \
+#define SYNOPSIS                                                      \
+	"usage: raftd -d DIR [-n ID] [-p ADDR] [-c ADDR] [OPTIONS]\n" \
+	"             [--bootstrap ID=ADDR,... | --join ADDR,...]\n"  \
 	"       raftd -f FILE [OPTIONS]\n"
 
 /*
