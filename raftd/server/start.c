@@ -133,18 +133,26 @@ socket_mode(const struct server *s)
 	return mode[users];
 }
 
-/* List the IP addresses in the settings, except for `own`. */
+/*
+ * List the other IP addresses of the setting that has `own`.  Different
+ * settings must not share a port, or clients would reach the wrong service.
+ */
 static unsigned
 list_other_ports(
     const struct conf *c, const char *own, struct net_sock out[CONF_PORTS_MAX])
 {
 	struct conf_port all[CONF_PORTS_MAX];
 	const unsigned count = conf_list_ports(c, all);
+	const char *setting = "";
 	struct net_addr a;
 	unsigned n = 0;
 
 	for (unsigned i = 0; i < count; i++)
-		if (strcmp(all[i].address, own) != 0 &&
+		if (strcmp(all[i].address, own) == 0)
+			setting = all[i].setting;
+	for (unsigned i = 0; i < count; i++)
+		if (strcmp(all[i].setting, setting) == 0 &&
+		    strcmp(all[i].address, own) != 0 &&
 		    net_addr_parse(all[i].address, &a, NULL) == 0 &&
 		    !a.is_unix && net_addr_numeric(&a, &out[n]) == 0)
 			n++;
@@ -805,8 +813,14 @@ report_ready(struct server *s)
 	    log_quote(quoted, sizeof(quoted), list), mode[c->storage],
 	    c->host.no_fsync ? "no-fsync" : "none");
 	if (c->is_single && !s->is_restart) {
-		list[strcspn(list, ",")] = '\0';
-		single_print_welcome(list, stdout);
+		/* Prefer a Unix socket, which needs no certificate. */
+		char *later = strstr(list, ",unix:");
+		char *address = s->client[0].addr.is_unix || later == NULL
+				    ? list
+				    : later + 1;
+
+		address[strcspn(address, ",")] = '\0';
+		single_print_welcome(address, stdout);
 	}
 	if (c->ready_fd != UINT64_MAX && !s->is_restart &&
 	    notify_ready_fd((int)c->ready_fd) < 0)

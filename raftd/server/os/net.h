@@ -73,7 +73,7 @@ struct net_listener {
 	struct spare_listener *spare; /* see unix_listener.h; usually NULL */
 };
 
-/* The IP addresses and ports of the other listeners of a server. */
+/* The IP addresses and ports of the other listeners of a setting. */
 struct net_others {
 	const struct net_sock *sock;
 	unsigned count;

@@ -43,6 +43,8 @@ warnings() { # OPTION...
 
 # ---- names ------------------------------------------------------------------
 
+must_fail "a name does not leave one of its addresses to another service" 71 \
+    timeout 60 raftd -d clash --gateway localhost:7100 --kafka '[::1]:7100'
 ok "a server starts with names" start --bootstrap 1=both:7001 -c both:7000 \
     -c localhost:7002 --http both:7003 --gateway both:2379 --kafka both:9092 \
     --kafka-listener a=four:9093,b=localhost:9094

@@ -166,6 +166,11 @@ for cwd in "$deep" "$T/c,d"; do
 done
 cd "$T" || exit 71
 
+ok "a single server starts with two addresses" start -d two \
+    -c "127.0.0.1:0,unix:$T/two.sock"
+like "it prints the Unix socket" "$(cat said)" "*RAFT_ENDPOINTS=unix:$T/two.sock*"
+stop
+
 # ---- growth -----------------------------------------------------------------
 
 refuses "its data does not enter another cluster" "to a single server" \
