@@ -85,7 +85,7 @@ read_row(struct lag_survey *s, struct mp_cur *c)
 	    mp_read_array(c, &numbers) < 0 || numbers == 0 || numbers % 2 != 0)
 		return -EPROTO;
 	r.count = numbers / 2;
-	r.is_named = r.reader.len > r.topic.len + 1 &&
+	r.is_named = r.reader.len > r.topic.len &&
 		     r.reader.p[r.topic.len] == '@' &&
 		     memcmp(r.reader.p, r.topic.p, r.topic.len) == 0;
 	if (r.is_named)

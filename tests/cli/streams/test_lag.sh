@@ -94,4 +94,10 @@ like "doctor warns when such a reader returns" "$(warnings)" \
 read_as left 3 old
 is "the warning ends when it has caught up" "$(warnings)" ""
 
+echo record | raftctl -g logs append unnamed
+read_as '' 1 unnamed
+is "a reader with an empty name is no consumer group" \
+    "$(raftctl topic show unnamed | jq -c '.readers[] | [.reader, .kind]')" \
+    '["","reader"]'
+
 end
