@@ -151,6 +151,9 @@ read_tables(struct image *im)
 		memcpy(im->table[i].hash, out.digest, sizeof(out.digest));
 		im->table[i].items = t.items;
 	}
+	/* The hash of the rest is unused, but a file can lack the tables. */
+	if (error == 0)
+		(void)XXH3_128bits_reset(t.hash);
 	if (error == 0 && im->has_changes)
 		error = read_table(&t, KVFORM_CHANGES);
 	if (error == 0 && im->has_deletions)
