@@ -34,8 +34,8 @@ report_missing(
 
 /*
  * Return the address that a server advertises for a listener, or for the main
- * one if `name` is NULL.  Return NULL if there is none, and for a wildcard,
- * which stands for the server's own host.
+ * one if `name` is NULL.  Return NULL if the address is missing.  Also return
+ * NULL for a wildcard, because each server replaces it with its own host.
  */
 static const char *
 get_address(const struct member_answer_row *row, const char *name)

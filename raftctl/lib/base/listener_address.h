@@ -2,8 +2,8 @@
  * listener_address.h - what raftd and its gateways agree on about the address
  * of a listener.
  */
-#ifndef RAFTCTL_LIB_WIRE_LISTENER_ADDRESS_H
-#define RAFTCTL_LIB_WIRE_LISTENER_ADDRESS_H
+#ifndef RAFTCTL_LIB_BASE_LISTENER_ADDRESS_H
+#define RAFTCTL_LIB_BASE_LISTENER_ADDRESS_H
 
 #include <string.h>
 
