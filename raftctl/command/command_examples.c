@@ -39,7 +39,8 @@ const struct command_examples cli_example_table[] = {
 	      "raftctl watch --prefix --initial --settle 2s app/ -- "
 	      "./reload\n"},
     {"append", "raftctl append events 'deployment started'\n"
-	       "raftctl append --ttl 7d logs <app.log\n"},
+	       "raftctl append --ttl 7d logs <app.log\n"
+	       "# raftkit-streams(7) shows how to keep a log on disk.\n"},
     {"tail", "raftctl tail -n 20 events\n"
 	     "raftctl tail -f --reader mailer events -- ./send-mail\n"},
     {"topic", "raftctl topic ls\n"
@@ -60,8 +61,8 @@ const struct command_examples cli_example_table[] = {
     {"job", "raftctl job add mail alice@example.org\n"
 	    "raftctl job run --drain -P 4 --xargs mail -- ./send-mail\n"
 	    "raftctl job ls --failed mail\n"
-	    "raftctl job add --request-id \"nightly-$(date +%F)\" "
-	    "nightly run\n"},
+	    "raftctl job add --request-id \"shop-nightly-$(date +%F)\" "
+	    "shop-nightly run\n"},
     {"status", "raftctl status\n"
 	       "raftctl status -a\n"},
     {"members", "raftctl members\n"},
