@@ -744,6 +744,7 @@ groups_fence_instance(
  * leader.  The client therefore does not assign partitions again, but fetches
  * its assignment like any other member.  A client that can skip the assignment
  * learns that it leads, so that it watches for new partitions (KIP-814).
+ * Java clients before 3.2 cannot, and miss them until the next rebalance.
  */
 static void
 replace_instance(struct consumer_groups *gs, struct group *g, struct member *m,

@@ -48,6 +48,7 @@ describe(const struct kafka *k, const struct partition_record *layout,
 	} else {
 		c->source = SOURCE_DEFAULT;
 	}
+	/* A value that was set has this source even if it is the default. */
 	if (is_set)
 		c->source = settings_is_inherited(s, one) ? SOURCE_CLUSTER
 							  : SOURCE_TOPIC;

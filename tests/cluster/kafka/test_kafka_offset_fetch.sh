@@ -1,6 +1,8 @@
 #!/bin/sh
 # test_kafka_offset_fetch.sh: a consumer of librdkafka neither stops nor skips
-# records if its first request for the committed offsets fails.
+# records if its first request for the committed offsets fails.  A known gap
+# remains: the library can stop reading if its connection breaks while its
+# assignment changes.
 # no-tls: its Kafka clients in Python have no certificate
 . "$(dirname "$0")/../../common/lib.sh"
 small_segments
