@@ -14,10 +14,14 @@
 #			and get GCC 16 if it is missing, see tests/get-gcc
 #	deps-check deps-long deps-lint deps-clang deps-deb
 #			install the packages for check-all, long, lint, clang
-#			or deb; each target of the tests does this itself
+#			or deb.  check, check-all, rights, long, lint and fuzz
+#			do this themselves, which needs root or sudo.  For the
+#			other tests, run deps-check first
 #	check		run the quick tests of every program and subject
-#	check-all	run all tests that every change must pass
-#	long		run the tests that take longer
+#	check-all	run all tests that every change must pass, or with
+#			ONLY=TEST... only these
+#	long		run the slow tests, and those that need large programs
+#			such as etcd, Kubernetes or a browser; many need root
 #	rights		run the tests that depend on root or capabilities
 #	lint		check the rules for files, code and text
 #	format		format the C files with clang-format
@@ -32,7 +36,18 @@
 #	sim HOURS=1	simulate whole servers for one hour of simulated time
 #	soak TIME=60	search new seeds of the simulator for 60 seconds
 #	torture TIME=60 SEED=1	run five servers under load and faults
-#	mutants bench	see raftkit-testing(7)
+#	mutants		check that the tests find deliberate mistakes
+#	bench		run the main benchmarks, and compare with the last run
+#
+# CC=clang selects clang 22.  `CC=clang FUZZ=1` is the build that CI uses for
+# clang's warnings, the sanitizers and the fuzzers.  CFLAGS=-g keeps the
+# variables for a debugger.  Warnings are errors only with WERROR=1, which CI
+# and lint set.  The build uses all processors, unless you give -j.
+#
+# lint and long need Node.js 26, which you must install yourself.  deps-long is
+# for Debian 12, and only unpacks servers below .build, see tests/fetch.
+# Kubernetes, SeaweedFS and a current librdkafka come from conda-forge, so their
+# tests are skipped without micromamba.  tests/README.md describes the tests.
 #
 # All results are in .build/VARIANT.  The programs of the default variant are
 # also in bin/.
@@ -699,8 +714,9 @@ COMPLETIONS = completion.bash=bash-completion/completions/raftctl \
 
 SERVICE = lib/systemd/system/raftd@.service
 SYSUSERS = lib/sysusers.d/raftkit.conf
-# An installation of version 1.16 has this file.
-OBSOLETE = lib/raftkit/operator-objects.json
+# An installation of version 1.16 has these files.
+OBSOLETE = lib/raftkit/operator-objects.json share/man/man5/raftkit-internals.5 \
+	$(patsubst %,share/man/man7/raftkit-%.7,levels simulator source testing)
 
 # Files for Prometheus and Grafana, and for Kubernetes.  The Containerfile is of
 # no use without the source.
@@ -724,7 +740,7 @@ install: all
 	sed -i 's/^version=.*/&$(COMMIT:%=+%)/' "$(DESTDIR)$(PREFIX)/bin/raftlab"
 	install -d "$(DESTDIR)$(PREFIX)/lib/raftkit"
 	install -m 755 $(HELPERS:%=$(B)/%) "$(DESTDIR)$(PREFIX)/lib/raftkit"
-	rm -f "$(DESTDIR)$(PREFIX)/$(OBSOLETE)"
+	for f in $(OBSOLETE); do rm -f "$(DESTDIR)$(PREFIX)/$$f" || exit; done
 	install -d "$(DESTDIR)$(PREFIX)/$(dir $(SERVICE))"
 	sed 's|@BIN@|$(PREFIX)/bin|' raftd/$(notdir $(SERVICE)) | \
 		install -m 644 /dev/stdin "$(DESTDIR)$(PREFIX)/$(SERVICE)"

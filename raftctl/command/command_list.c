@@ -1,6 +1,10 @@
 /*
  * command_list.c - the commands of raftctl, in the order in which its help
  * lists them.
+ *
+ * A new command needs a file in the folder of its subject, rows here and in
+ * command_examples.c, and its page.  An option needs only the file and the
+ * page.
  */
 #include "raftctl/cli/command_form.h"
 #include "raftctl/command/cert/commands.h"

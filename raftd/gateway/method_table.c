@@ -1,5 +1,7 @@
 /*
  * method_table.c - the table of etcd's methods, and the lookup by path.
+ *
+ * A new method needs a row here, and a function in the folder etcd.
  */
 #include "raftd/gateway/method_table.h"
 

@@ -10,7 +10,8 @@
  *
  * To support another request, define its handler in a file in the folder of its
  * subject, as records/delete_records.c does.  Then declare the handler here,
- * and add a row to the table.
+ * and add a row to the table.  List the request in raftkit-kafka(7), and add it
+ * to tests/interop/kafka/kafka_raw.py and tests/interop/kafka/kafka_access.py.
  */
 #include "raftd/kafka/api.h"
 

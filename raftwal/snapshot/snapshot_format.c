@@ -1,6 +1,13 @@
 /*
  * snapshot_format.c - encode and decode the header, blocks and footer of a
  * snapshot.
+ *
+ * A new field needs a new feature level, because all servers must write
+ * identical snapshots, whatever their release.  Add it to snapshot.h and
+ * raftsnap(5).  raftd/host/snapshots/snapshots.c fills the header, and so does
+ * raftsnap for restored, imported and past states.  The state itself is written
+ * by raftd/fsm/kv/store/kvsave.c and kvform.c.  tests/cluster/upgrade and
+ * tests/unit/storage/test_golden.c check the compatibility.
  */
 #include "raftwal/snapshot/snapshot_internal.h"
 

@@ -1,6 +1,84 @@
 /*
  * main.c - the simulator: complete servers with a simulated disk, network and
  * clock.
+ *
+ * The seed determines everything in a run (swarm.h), so the same source repeats
+ * the run exactly.  For a failed seed, the program prints the violation and a
+ * command that reproduces it.  It then shrinks the run, and prints the command
+ * for the smallest run that fails in the same way.  The exit status is 1 if a
+ * seed failed, and 64 for wrong usage.
+ *
+ *	--seed N	run one seed, and print its settings
+ *	--seeds A..B	run these seeds
+ *	--hours H	run seeds for this many simulated hours
+ *	--budget S	run seeds for this many seconds of processor time
+ *	--first N	begin --hours or --budget with this seed
+ *	--profile NAME	see below; --profiles prints the names
+ *	--set KNOB=N	override a setting of the seed, see knobs.def; with
+ *			streams=1, every cluster is a stream group
+ *	--without FAULT	omit a kind of fault, see faults.def
+ *	--drop STEPS	omit these steps of the plan of faults, such as 3,7-12
+ *	--twice N	run every Nth seed twice, and compare the results;
+ *			default 100, and 0 turns this off
+ *	--keep-going N	stop at the Nth failed seed instead of the first
+ *	--no-shrink	do not shrink a failing run
+ *	--marks		count how often each kind of event occurred, such as a
+ *			crash during a write
+ *	--traces	print a hash of each seed's events, see tests/sim/same
+ *	--verbose	print all events, and if given twice, all messages
+ *	--here		run the seed without forking, for a debugger
+ *	--selftest	test the simulator itself
+ *
+ * Profiles.  The default is normal, but in a run of several seeds, one in ten
+ * uses beyond.
+ *
+ *	normal		only faults under which all guarantees hold
+ *	beyond		also old copies of disks, deleted disks, and damage on
+ *			half of the servers or more; servers may stop, but must
+ *			not return wrong results
+ *	gateways	group 1, up to three stream groups and both gateways,
+ *			with checks for Kafka and rights, see gateways/world.h
+ *	jobs		the same faults, and workers with the code of raftctl
+ *	watches		the same faults, and streams of etcd's Watch
+ *	calls		the same faults, and an overload of the gateway's queue
+ *	rules		changes of the stored access rules; a server must never
+ *			enforce older rules than it has reported, nor fall back
+ *			to allowing everything
+ *	admin		an administrator follows the manual, see admin/admin.h
+ *
+ * Faults.  Servers are suspended, stopped, killed or lose power, also all at
+ * once, and during a write or a recovery.  Disks fail, fill, hang and flip bits
+ * (simdisk.h).  Connections are delayed, reset or blocked, and carry random
+ * bytes; one seed in three uses datagrams (sim_network.h).  Clocks drift, jump,
+ * or start at very high values to expose overflows.  Clients disconnect or stop
+ * waiting.  planned_faults.h has scenarios with their own checks.
+ *
+ * Checks.  check_storage.h lists the invariants that hold after each step.  A
+ * model that is separate from raftd checks transactions, lists and streams.
+ * Each group begins below the floor (floor.h), but no run begins with the log
+ * of an older level.
+ *
+ * For liveness, a run ends by stopping the faults of a random majority, while
+ * all other faults continue.  Within ten election timeouts, this majority must
+ * have a leader.  Within twenty, all operations must be complete, and its
+ * members must have the same log and state.  A read may take longer while it
+ * advances through the log.  If all disks or all links are slow from start to
+ * end, these limits grow with the delays, and the cluster must keep its leader.
+ *
+ * A check may accept a result that weakens a guarantee only if that limit is
+ * documented.  tests/cli/project/test_guarantees.sh says how the check must
+ * quote it.
+ *
+ * Speed.  The last line of a run has its speed, which varies widely from seed
+ * to seed.  This command measures the simulator itself, with clients that
+ * together complete fifty operations per second:
+ *
+ *	sim --hours 2 --twice 0 --set servers=5 --set clients=5 \
+ *	    --set leases=0 --set lockers=0 --set watchers=0 \
+ *	    --set think_us=50000 --set faults=0 --set duration_ms=600000
+ *
+ * To measure with random faults, replace its last line by
+ * `--set think_us=40000`.  A build with sanitizers is several times slower.
  */
 #include <err.h>
 #include <getopt.h>

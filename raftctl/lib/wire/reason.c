@@ -1,5 +1,8 @@
 /*
  * reason.c - the names of the reasons of errors.
+ *
+ * An error that a program must recognize needs a reason in wire.h, and a row
+ * here.  Set the reason where the error arises, and never compare its text.
  */
 #include <assert.h>
 

@@ -1,5 +1,11 @@
 /*
  * kv.c - the key-value store as a replicated state machine.
+ *
+ * A new method needs a row in the table below, a number in kvargs.h, and its
+ * functions.  One of them reports what a request touches (raftd/fsm/report.h).
+ * It also needs a new level in feature_level.h, and entries in raftrpc(5) and
+ * raftkit-upgrades(7).  Stream groups have their rows in streammethods.c.
+ * tests/unit/host/test_every_method.c covers each new row.
  */
 #include "raftd/fsm/kv/kv.h"
 

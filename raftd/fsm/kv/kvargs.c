@@ -1,5 +1,9 @@
 /*
  * kvargs.c - parse and check the parameters of the key-value store's methods.
+ *
+ * A new option needs a row here, or in streamargs.c for stream groups, a new
+ * feature level, and an entry in the manual.  If it names a key or a lease, add
+ * it to the method's report (raftd/fsm/report.h).
  */
 #include "raftd/fsm/kv/kvargs.h"
 

@@ -1,5 +1,10 @@
 /*
  * metrics.c - metrics of a running server in the text format of Prometheus.
+ *
+ * A new metric needs a counter in raftd/host/base/host_counters.h, and an entry
+ * in raftkit-metrics(7).  The counters of connections are in
+ * raftd/server/clients/service.h, and raftd/server/monitor/monitor.c prints
+ * them.
  */
 #include "raftd/host/report/metrics.h"
 

@@ -12,6 +12,15 @@
  * numbered batch that overtakes its predecessor is refused, but the client
  * would treat that error as fatal.  Such a refusal is therefore final only if
  * all earlier requests had ended when the batch was sent.
+ *
+ * The path of a record: read_requests.c reads the request, and finds this
+ * handler in api.c.  find_partitions.c has the rights and the stream group of
+ * each partition, and record_batch.c checks the batch.  kafka_request.c sends
+ * stream.append through raftd/gateway_common/upstream.c.  The request then
+ * takes the path of a put (tests/README.md), but raftd/fsm/stream/stream.c only
+ * assigns offsets, and the record stays in the log.  For a consumer, fetch.c
+ * sends stream.read.  raftd/host/records/log_scans.c reads the record, which
+ * raftwal/archive/index_reader.c finds in the log.
  */
 #include <string.h>
 

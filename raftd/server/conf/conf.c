@@ -1,6 +1,10 @@
 /*
  * conf.c - the settings of raftd: their table, and the rules for valid
  * combinations.
+ *
+ * A new setting needs a field in conf.h, a row here, and an entry in
+ * raftd.conf(5).  raftd/server/reload.c passes on reloaded settings, which
+ * tests/cli/project/test_reload_setters.sh checks.
  */
 #include "raftd/server/conf/conf.h"
 

@@ -96,15 +96,15 @@ for word in 'make demo' 'make check'; do
 done
 
 # README.md leaves the folders to the page for contributors.
-page=$top/man/raftkit-source.7
+page=$top/tests/README.md
 ok "README.md names the page for contributors" \
     grep -qF "${page#"$top"/}" "$top/README.md"
 for folder in $(cd "$top" && git ls-files | grep / | cut -d/ -f1 | sort -u)
 do
 	ok "the page for contributors describes the directory $folder" \
-	    grep -qE "^\.(It )?Pa $folder/" "$page"
+	    grep -q "^| \`$folder/" "$page"
 done
 ok "the page for contributors has at most 1,500 words" \
-    test "$(mandoc -Tascii "$page" | wc -w)" -le 1500
+    test "$(tr -d '|' <"$page" | wc -w)" -le 1500
 
 end

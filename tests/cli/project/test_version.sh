@@ -47,6 +47,8 @@ other_versions() {
 }
 mkdir -p root/opt/lib/raftkit
 touch root/opt/lib/raftkit/operator-objects.json
+mkdir -p root/opt/share/man/man7
+touch root/opt/share/man/man7/raftkit-testing.7
 other_versions
 ln -s libraftkit.so.1.0.0 root/opt/lib/libraftkit.so.1
 ok "make install succeeds" make_files install || end
@@ -63,6 +65,8 @@ is "make install removes the other versions of the library" \
     "$(cd root/opt/lib && echo libraftkit.so.1.*)" "libraftkit.so.$version"
 ok "make install removes a file that only version 1.16 needs" \
     [ ! -e root/opt/lib/raftkit/operator-objects.json ]
+ok "make install removes a page that only version 1.16 has" \
+    [ ! -e root/opt/share/man/man7/raftkit-testing.7 ]
 
 # ---- hardening --------------------------------------------------------------
 

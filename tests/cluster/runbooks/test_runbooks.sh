@@ -4,6 +4,12 @@
 #
 #	test_runbooks.sh [STORY...]	default: all of stories.sh
 #
+# The script pastes the examples of the pages on setup, operations, backups,
+# recovery, upgrades and etcd's roles into shells on five machines.  A comment
+# before each example says where it runs, see examples.py.  A new runbook needs
+# a story in stories.sh, which causes its situation.  The machines keep their
+# files in memory, so the test shows nothing about disks.
+#
 # long: boots five machines, and replaces their servers many times
 # seconds: 2500 with a slow mirror
 # no-tls: the runbooks set up TLS

@@ -1,5 +1,17 @@
 /*
  * admin.c - the start and end of a run with an administrator.
+ *
+ * A seed runs for 10 to 20 simulated minutes.  The real raftctl, raftsnap and
+ * raftwal work on copies of the disks in TMPDIR, and are sometimes killed.
+ * With --hours of 3 or more, the simulator continues until each kind of step
+ * and fault has happened, and fails if one is still missing after 48 hours.
+ * Two rare cases are required only with 8 hours or more.
+ *
+ * Processes, connections and the schedule of the scrub are only models.  The
+ * faults pause while a group is removed, or an old copy is restored.  Runs with
+ * rebuild-after damage no files.  The profile has no TLS, no archive on another
+ * disk, and no programs of older releases.  An upgrade raises only the feature
+ * level, from the floor to the last level.
  */
 #include "tests/sim/admin/admin.h"
 
