@@ -1,5 +1,7 @@
 /*
  * queue.c - start, update and stop the process that holds packets.
+ *
+ * If the process that reads the queue exits, the packets pass unchanged.
  */
 #include "faults/queue.h"
 

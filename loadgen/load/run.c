@@ -1,5 +1,8 @@
 /*
  * run.c - the engine of `loadgen run`.
+ *
+ * The connections are spread over the addresses that respond within 100 ms.
+ * Operations that are due within 50 microseconds start together.
  */
 #include "loadgen/load/run.h"
 

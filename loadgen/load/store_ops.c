@@ -1,5 +1,9 @@
 /*
  * store_ops.c - operations that concern several keys, topics, locks or leases.
+ *
+ * A txn uses three adjacent keys: if the first is unchanged, it writes that
+ * key, writes or deletes the second, and reads the third.  A lease is sometimes
+ * renewed before it expires.
  */
 #include "loadgen/load/store_ops.h"
 

@@ -1,5 +1,8 @@
 /*
  * stream_ops.c - operations on the topics of a stream group.
+ *
+ * A produce sends its records as values, as a batch, or as a numbered batch
+ * that is repeated until its outcome is known.
  */
 #include "loadgen/load/stream_ops.h"
 

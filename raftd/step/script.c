@@ -4,6 +4,18 @@
  * The letters of struct command.takes describe the arguments of a command.  The
  * arguments are checked before the command runs, so that an invalid line
  * changes nothing.
+ *
+ * These details are in neither the help nor raftstep(1):
+ *
+ *  - The types of messages are prevote, vote, append, heartbeat, read-index and
+ *    snapshot, each also with the ending -reply, and timeout-now.
+ *  - In `cluster`, window limits the unacknowledged bytes in flight to one
+ *    follower, and budget limits the uncommitted bytes of a leader.  An entry
+ *    counts as 100 bytes.  start is the initial time of the clocks.
+ *  - In `peers`, match is the last entry that a follower has acknowledged, and
+ *    next is the next entry to send.
+ *  - After `doubt`, a server neither votes nor starts an election, until
+ *    `doubt ID 0` ends this state.
  */
 #include "raftd/step/script.h"
 

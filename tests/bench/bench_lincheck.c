@@ -8,6 +8,24 @@
  * check it.  Print a JSON object.  The defaults are 100,000 operations by 50
  * clients on 1,000 keys, with an unknown outcome for 50 of 1,000.  With -p,
  * print only the history, for other programs.
+ *
+ * The sizes in loadgen-check(1) are calculated from whole runs of `loadgen
+ * check`.  On an Intel Xeon (2 GHz), it needed this much per call:
+ *
+ *	single keys		5 us	160 bytes
+ *	with transactions	60 us	870 bytes
+ *	stream group		130 us	1300 bytes
+ *
+ *	eval "$(raftlab up -n 1)"
+ *	raftctl group add --streams logs
+ *	run() {
+ *	    loadgen run --ops 200000 --prefix "$@" --history h &&
+ *		/usr/bin/time loadgen check h
+ *	}
+ *	run a --clients 16 --keys 100 --mix put=1,get=1,cas=1
+ *	run b --clients 16 --keys 100 --mix put=1,get=1,txn=1
+ *	run c --clients 64 --keys 2 --mix produce=1,fetch=1 -g logs
+ *	raftlab down
  */
 #include "loadgen/judge/linear/lincheck.h"
 #include "tests/common/historygen.h"

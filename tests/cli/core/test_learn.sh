@@ -58,6 +58,20 @@ sed -n 's/^step> //p' step3 |
 like "with entry 3 on a majority, entry 2 is committed and server 5 loses" \
     "$(tr -s ' ' <got)" '*1 leader 3 1 ?1 1 3?*5 precandidate 3 - 1 2'
 
+# Lessons 1, 5 and 6 also describe results without showing them.
+sed -n 's/^step> //p' step1 | sed '$a loud\ntimeout 3\ndeliver 3->2' |
+    raftstep >got
+like "a server that has heard from the leader refuses a pre-vote" \
+    "$(cat got)" '*2->3 prevote-reply term=1 for=2 refused'
+sed -n 's/^step> //p' step4 | sed 's/^change 1 1b.*/loud\nchange 1 1 2 4\nquit/' |
+    raftstep >got
+like "a voter cannot be replaced in one step" "$(cat got)" \
+    '*1: rejected: voters change through a joint configuration only'
+sed -n 's/^step> //p' step5 | sed 's/ unsafe-early-vote//; $a look' |
+    raftstep >got
+like "without the unsafe option, server 3 cannot win" "$(tr -s ' ' <got)" \
+    '*1 down 1 1 1 1*2 down 1 1 1 1*3 precandidate 1 1 1*'
+
 # The comparison detects a line that differs.
 sed -n 's/^step> //p' step1 | sed 's/timeout 1/timeout 2/' |
     raftstep --echo | sed 's/timeout 2/timeout 1/' >got

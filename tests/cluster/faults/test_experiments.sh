@@ -38,7 +38,29 @@ shows() { # NAME FILE PATTERN
 
 run_blocks "the network faults work in a shell" faults.8 "Network faults"
 is "no missing quote has created a file" "$(ls)" ""
-is "each network fault has an example, which begins and ends" \
+lab -n 4 --tcp
+while read -r fault; do
+	# shellcheck disable=SC2086 # several words
+	faults $fault
+done >"$T/printed" <<'END'
+delay leader>clients 50ms 10ms
+loss 1>2 5%
+dup 1 5%
+reorder 1,2|3,4 10%
+corrupt 2>1 1%
+reset clients>3 10%
+rate 3>4 1mbit
+clients 4 answers
+cut 1 2
+oneway 1 2,3
+isolate 4
+partition 1,2|3,4
+bridge 1|2|3,4
+ring 1,2,3,4
+heal
+END
+raftlab down
+is "each network fault of the page begins and ends" \
     "$(jq -r 'select(.until).kind' "$T/printed" | sort)" \
     "$(sed -n '/^\.Ss Network/,/^\.El/s/^\.It Cm \([a-z]*\).*/\1/p' \
 	"$top/man/faults.8" | sort)"
@@ -63,7 +85,14 @@ shows "the timeline shows the loss of the leader" timeline.html \
 shows "the timeline shows the outage" timeline.html \
     "clients: no successful write for"
 
-run_blocks "the benches work" loadgen.1 "loadgen (bench|report)"
+run_blocks "the example of a bench works" loadgen.1 "loadgen bench"
+ok "the other benches and their report work" sh -ec '
+	loadgen bench steady --servers 5 --mix put=1 --value-size 16K \
+	    --rate 200 --time 500ms --warmup 100ms >steady.json
+	loadgen bench snapshot --keys 5000 --time 500ms >snapshot.json
+	loadgen bench reconfigure --rate 500 --time 500ms >reconfigure.json
+	loadgen report -o benches.html steady.json failover.json \
+	    snapshot.json reconfigure.json'
 ok "bench steady measures the servers" \
     jq_true '.bench == "steady" and .server_cpu_us > 0' steady.json
 ok "bench failover measures both phases" jq_true '.lost == 0 and
