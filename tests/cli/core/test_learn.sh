@@ -67,6 +67,10 @@ sed -n 's/^step> //p' step4 | sed 's/^change 1 1b.*/loud\nchange 1 1 2 4\nquit/'
     raftstep >got
 like "a voter cannot be replaced in one step" "$(cat got)" \
     '*1: rejected: voters change through a joint configuration only'
+sed -n 's/^step> //p' step4 |
+    sed 's/^change 1 1 2 4$/crash 2 4\npropose 1\nsettle\nlook\nquit/' | raftstep >got
+like "a joint configuration commits nothing with only the old majority" \
+    "$(tr -s ' ' <got)" '*1 leader 1 1 ?1 1 1? 1*3 follower 1 1 ?1 1 1? 1*'
 sed -n 's/^step> //p' step5 | sed 's/ unsafe-early-vote//; $a look' |
     raftstep >got
 like "without the unsafe option, server 3 cannot win" "$(tr -s ' ' <got)" \
