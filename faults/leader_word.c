@@ -1,5 +1,7 @@
 /*
  * leader_word.c - find the server that the word "leader" means.
+ *
+ * Servers that do not respond can delay the choice by about three seconds.
  */
 #include "faults/leader_word.h"
 
