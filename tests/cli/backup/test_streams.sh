@@ -34,6 +34,8 @@ is "cat reads a group after a stream group" \
     "$(raftsnap -g orders cat backup fruit)" fig
 ok "save copies the backup through a pipe" \
     sh -c 'cat backup | raftsnap save - - | cmp - backup'
+ok "restore reads the backup from a pipe" \
+    sh -c 'cat backup | raftsnap restore - piped -m 1=a:1'
 for command in "ls backup" "save backup one" "restore -m 1=a:1 backup one"; do
 	# shellcheck disable=SC2086
 	must_fail "$command refuses a single stream group" 65 \

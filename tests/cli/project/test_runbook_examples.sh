@@ -81,6 +81,14 @@ FAILS=healthy PATH=$T/stubs:$PATH sh steps/1
 is "the rolling restart stops no second server if one is unhealthy" \
     "$(cat restarted)" "root@10.0.0.1 systemctl restart raftd@1"
 
+"$examples" steps raftkit-upgrades Downgrade 1,2,3 \
+    10.1.0.1,10.1.0.2,10.1.0.3 steps "$top/man" >/dev/null
+rm restarted
+FAILS=healthy PATH=$T/stubs:$PATH sh steps/1
+is "a downgrade uses the same loop with its own command, in any network" \
+    "$(cat restarted)" \
+    "-t root@10.1.0.1 apt install --allow-downgrades ./old/raftkit_*.deb"
+
 # ---- a server does not start after a failed recovery ------------------------
 
 printf '#!/bin/sh\necho "$1" >>calls\nexit 65\n' | tee stubs/raftwal >stubs/systemctl

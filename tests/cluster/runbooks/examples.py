@@ -11,6 +11,9 @@ the reader does with it:
     run [as USER] on PLACE...   run the commands, on one place after the other
     run on admin for N...       run them on the own computer, for each server
     edit FILE on PLACE...       replace these settings; "#name" disables one
+    replace COMMAND in PAGE "SECTION"
+                                follow that runbook, with this line in place of
+                                the line that begins with COMMAND
     prints                      the previous commands print this
     not run: WHY                no runbook test runs this example
 
@@ -26,9 +29,10 @@ One more comment needs no example, and includes another runbook:
 `steps` finds PAGE.7 with that section in the first FOLDER that has it.  IDS and
 ADDRESSES are lists with commas, which replace the page's servers and machines
 1, 2 and so on.  The address 10.1.0.N in a page means the machine's address in
-the other network.  The command writes the scripts OUTPUT/1, OUTPUT/2 and so on,
-and their expected output to OUTPUT/N.prints.  For each script, it prints its
-number, the machine, the user, and its place in the page.
+the other network, and 10.0.0.$id is in the current network of machine 1.  The
+command writes the scripts OUTPUT/1, OUTPUT/2 and so on, and their expected
+output to OUTPUT/N.prints.  For each script, it prints its number, the machine,
+the user, and its place in the page.
 
 `lint` reports the examples without such a comment, and the runbooks that the
 script TEST does not follow.
@@ -44,6 +48,8 @@ RUN = re.compile(r"run(?: as (?P<user>\w+))? on (?P<on>(?:admin|\d)(?: \d)*)"
 EDIT = re.compile(r"edit (?P<file>[\w.]+) on (?P<on>(?:admin|\d)(?: \d)*)")
 FOLLOW = re.compile(r'follow (?P<page>[\w-]+) "(?P<section>[^"]+)"'
                     r"(?: with (?P<with>\d=\d(?::\d)?(?: \d=\d(?::\d)?)*))?")
+REPLACE = re.compile(r'replace (?P<command>\w+) in (?P<page>[\w-]+) '
+                     r'"(?P<section>[^"]+)"')
 OTHER = re.compile(r"prints|not run: \S+ .+")
 NUMBER = re.compile(r"10\.(?P<network>[01])\.0\.(?P<machine>\d)\b|"
                     r"(?<![\w.&$-])(?P<server>[1-9])(?![\w>]|\.\d)")
@@ -89,7 +95,8 @@ class Cast:
             parts[1] = str(int(parts[1]) ^ int(match["network"]))
             return ".".join(parts)
 
-        line = NUMBER.sub(replace, line)
+        network = self.addresses["1"].rpartition(".")[0]
+        line = NUMBER.sub(replace, line).replace("10.0.0.$", f"{network}.$")
         return line.replace("\\&", "").replace("\\e", "\\")
 
 
@@ -160,6 +167,16 @@ def example_steps(example: Example, match: re.Match[str],
                    example, script)
 
 
+def replace_line(steps: list[Step], command: str, line: str) -> None:
+    places = [(step.script, n) for step in steps
+              for n, old in enumerate(step.script)
+              if old.split()[:1] == [command]]
+    if len(places) != 1:
+        sys.exit(f"examples.py: {len(places)} lines begin with '{command}'")
+    script, n = places[0]
+    script[n] = line
+
+
 def runbook_steps(folders: list[Path], page: str, section: str,
                   cast: Cast) -> list[Step]:
     steps: list[Step] = []
@@ -172,6 +189,12 @@ def runbook_steps(folders: list[Path], page: str, section: str,
                        for word in (match["with"] or "").split()}
             steps += runbook_steps(folders, match["page"], match["section"],
                                    cast.renamed(changes))
+        elif match := REPLACE.fullmatch(comment):
+            other = runbook_steps(folders, match["page"], match["section"],
+                                  cast)
+            replace_line(other, match["command"],
+                         cast.fill("\n".join(example.text)))
+            steps += other
         elif comment == "prints":
             steps[-1].prints = example.text
     return steps
@@ -206,7 +229,8 @@ def lint(test: str, *files: str) -> None:
     for e in examples:
         if OTHER.fullmatch(e.comment):
             continue
-        if not any(rule.fullmatch(e.comment) for rule in (RUN, EDIT, FOLLOW)):
+        if not any(rule.fullmatch(e.comment)
+                   for rule in (RUN, EDIT, FOLLOW, REPLACE)):
             print(f"{e.file}:{e.line}: no test runs this example; mark it as "
                   "tests/cluster/runbooks/examples.py describes")
         elif (e.file.stem, e.section) not in followed:

@@ -2,6 +2,8 @@
 #
 # Each story but set_up begins and ends with a healthy cluster of three servers.
 # Each runbook that replaces or restores something is followed at least twice.
+# The loop of "Restart servers" needs the first IDs, so the stories that restart
+# servers come before those that replace any.
 
 # shellcheck shell=sh disable=SC2034 # for follow.sh
 
@@ -75,7 +77,6 @@ maintain() {
 
 # ---- raftkit-operations(7) --------------------------------------------------
 
-# These runbooks need the first IDs, for their loops and their output.
 operate() {
 	follow raftkit-operations "Check a cluster"
 	follow raftkit-operations "Find out why a request is slow"
@@ -86,11 +87,24 @@ operate() {
 	    [ "$({ echo "$before" && starts; } | sort -u | wc -l)" -eq 6 ]
 	check_cluster
 	follow raftkit-operations "Stop and start the whole cluster"
+	must "all servers are back" admin raftctl -t 10m wait healthy
 	check_cluster
 	follow raftkit-operations "Choose the leader"
 	must "the chosen server leads" wait_for 100 leads 3
-	follow raftkit-operations "Declare the members"
+	must "a file declares the zones" declare_zones
 	check_cluster
+}
+
+declare_zones() {
+	admin sh -c 'cat >cluster.json' <<-'END' || return
+	{"members": [
+	  {"id": 1, "address": "10.0.0.1:7001", "zone": "east"},
+	  {"id": 2, "address": "10.0.0.2:7001", "zone": "west"},
+	  {"id": 3, "address": "10.0.0.3:7001", "zone": "north", "priority": 10}]}
+	END
+	admin raftctl -t 10m reconcile cluster.json &&
+	    admin raftctl -j members | jq -s . | jq_true \
+		'map([.zone, .priority]) == [["east", 0], ["west", 0], ["north", 10]]'
 }
 
 # The runbook lifts its block at once, so the application may continue.
@@ -160,7 +174,9 @@ change_addresses() {
 		new1=$(move "$m1") new2=$(move "$m2") new3=$(move "$m3")
 		follow raftkit-operations "Change all addresses"
 		m1=$new1 m2=$new2 m3=$new3
+		follow raftkit-operations "Replace bootstrap by join"
 		check_cluster
+		must "no server runs with bootstrap" has_bootstrap_advice false
 	done
 }
 
@@ -217,6 +233,10 @@ restore_cluster() {
 	    systemctl -q disable --now raftkit-backup.timer &&
 	    cat \$(ls /var/backups/raftkit.?? | head -n 1)' >hourly"
 	must "the cluster accepts writes after the backup" add_mark
+	must "root has the backup" inside admin root cp /home/admin/backup .
+	follow raftkit-backup "Rehearse a restore"
+	must "the drill leaves no files" inside admin root test ! -e drill
+	check_cluster
 	for round in 1 2; do
 		[ $round -eq 1 ] || must "the backup of the timer is next" \
 		    admin mv hourly backup
