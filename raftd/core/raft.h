@@ -215,7 +215,8 @@ struct raft_msg {
 			uint64_t match;
 			/* if not ok: prev_index of the refused append */
 			uint64_t prev_index;
-			/* if not ok: raftkit-internals(5) */
+			/* if not ok: the follower's last entry before
+			 * prev_index whose term is at most prev_term */
 			uint64_t hint_index, hint_term;
 			uint64_t last; /* last index in the follower's log */
 			uint64_t round;

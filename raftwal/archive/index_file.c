@@ -1,5 +1,10 @@
 /*
  * index_file.c - the index of a complete segment as a file.
+ *
+ * The file usually has less than 1% of the segment's size, but can reach a
+ * third if tiny entries of different partitions alternate.  A group keeps up to
+ * 16 MiB of indexes in memory, for segments that are unfinished or damaged, or
+ * while the disk is full.
  */
 #include "raftwal/archive/index_file.h"
 

@@ -1,6 +1,12 @@
 /*
  * segment.c - create segment files, switch to the next segment, and repair
  * segments.
+ *
+ * The last quarter of a segment, but at most 1 MiB, takes no entries unless the
+ * next segment exists.  If votes need another segment on a full disk, it has
+ * only 64 KiB.  A start deletes wal/prepare.tmp.  If that file was already
+ * renamed, the start uses the empty segment, or creates it again if it is
+ * missing.
  */
 #include <assert.h>
 #include <errno.h>

@@ -3,8 +3,8 @@
  * programs raftwal and raftsnap.
  *
  * A server keeps group 1 in its data directory, and each other group in a
- * subdirectory of the same form: see raftkit-internals(5).  A user can name
- * either kind of directory.
+ * subdirectory of the same form: see raftd(8).  A user can name either kind of
+ * directory.
  */
 #ifndef RAFTWAL_OPEN_DATA_DIRECTORY_H
 #define RAFTWAL_OPEN_DATA_DIRECTORY_H

@@ -1,6 +1,10 @@
 /*
  * rebuild_segment.c - rebuild damaged or missing segments in the archive of a
  * stream group.
+ *
+ * A new segment has as many batches as the original.  If several consecutive
+ * segments were lost, the last new one has all their entries, and each other
+ * one has one batch without records.
  */
 #include "raftwal/repair/rebuild_segment.h"
 

@@ -7,6 +7,19 @@
  * all other members, writing the new identity is the last step.  Until then,
  * such a member either has no log and does not start, or has an empty log and
  * does not vote: see raftd/host/members/data_loss.c.
+ *
+ * The donor keeps copies of the plan, the identity file and the last segments.
+ * It appends one batch, with the new configuration, the recovery entry, and in
+ * group 1 an entry for each group that must be listed again.  The batch marks
+ * them as committed and the log as complete, stores the new term without a
+ * vote, and resets the records of the peers.
+ *
+ * A directory is refused if it is in use, belongs to another cluster or is not
+ * in the plan.  So is a donor that has run since the plan was made, or that
+ * lacks more old entries than the plan lists.  With --all, the command first
+ * checks all replicas of the server, and recovers group 1 last.  It refuses a
+ * replica that the plan has not seen, unless that has joined the recovered
+ * group, and a plan that counts on a missing replica.
  */
 #include "raftwal/repair/recover.h"
 

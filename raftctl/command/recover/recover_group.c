@@ -1,5 +1,20 @@
 /*
  * recover_group.c - decide whether one group needs a recovery, and plan it.
+ *
+ * These rules complete the choice of the donor in raftkit-recover(5):
+ *
+ * - A log that has lost the list of members is not used.  Neither are the
+ *   entries of an old copy that contradict committed entries of another
+ *   survivor.
+ * - A server with a truncated log needs its snapshot.  A valid one can be in
+ *   quarantine/ or on another survivor.
+ * - A snapshot that is newer than the usable log replaces the log at the next
+ *   start.  If this affects the choice, there is no plan until the log is
+ *   repaired, or the server has been started and stopped.
+ * - If the best server of a stream group lacks old entries, a survivor with a
+ *   shorter log but no gap becomes the donor, if it has some of the missing
+ *   entries or if the best server has lost all later ones.  A voter that needs
+ *   a lost entry to catch up does not count towards a majority.
  */
 #include "raftctl/command/recover/recover_group.h"
 

@@ -1,5 +1,11 @@
 /*
  * recover_servers.c - recover plan --all: plan the recovery of all groups.
+ *
+ * A replica does not count towards a majority if its server has an empty or old
+ * directory of group 1, or if group 1 knows that its group has gone on without
+ * it.  Damage in group 1 is a problem if that server has other groups.  A group
+ * is blocked while entries may be saved: if a repair restores more, a replica
+ * is unreadable, or a server that is left out has the newest entries.
  */
 #include "raftctl/command/recover/recover_servers.h"
 

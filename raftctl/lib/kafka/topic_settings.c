@@ -1,5 +1,9 @@
 /*
  * topic_settings.c - change and query the settings of a topic.
+ *
+ * `given` also has the field `former.message.bytes` if the size limit was
+ * lowered: the highest limit that the topic has had.  The defaults of the
+ * cluster are stored like a topic without partitions.
  */
 #include "raftctl/lib/kafka/topic_settings.h"
 

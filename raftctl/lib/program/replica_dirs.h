@@ -2,7 +2,7 @@
  * replica_dirs.h - list the replicas in the data directory of a server.
  *
  * `raftctl recover plan` and `raftwal recover` must see the same replicas.
- * raftkit-internals(5) describes the directories.
+ * raftctl/lib/wire/registry.h describes the file that names a replica.
  */
 #ifndef RAFTCTL_LIB_PROGRAM_REPLICA_DIRS_H
 #define RAFTCTL_LIB_PROGRAM_REPLICA_DIRS_H

@@ -5,12 +5,11 @@
  * list is the value of REGISTRY_BLOCKS in group 1: an array of pairs, each with
  * a client and the replicated time at which its block ends.  The state machine
  * removes a block at that time, so readers of the list need no clock.
+ * The key is deleted with the last pair.
  *
  * A block is a pause, so a client must get no error that it treats as final.
  * raftd and the gateways follow block_check() for each connection, and differ
  * only in how they delay and refuse a request.
- *
- * Documented in raftkit-internals(5).
  */
 #ifndef RAFTCTL_LIB_WIRE_BLOCKS_H
 #define RAFTCTL_LIB_WIRE_BLOCKS_H

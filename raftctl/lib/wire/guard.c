@@ -1,5 +1,28 @@
 /*
  * guard.c - read and write the guard of a request.
+ *
+ * A guarded request has the result of its method.  The guard is a map of these
+ * optional fields:
+ *
+ *   auth
+ *	If REGISTRY_AUTH has another mod_rev, the error is CONDITION with the
+ *	reason GUARD, and the request was not applied.  A server that has not
+ *	reached this revision yet serves its older data.
+ *   leases
+ *	An array with a set of ranges; raftd may add a second set.  A set is an
+ *	array [from, to, from, to, ...] of ascending, disjoint ranges.  If a
+ *	lease of the request holds a key or lock outside a set, the error is
+ *	DENIED.  This applies to put, lock, lease.renew, lease.revoke,
+ *	lease.show, and all puts in a transaction.
+ *   partial
+ *	If true, that error is BUSY, because the sender has more ranges.
+ *   occupied
+ *	If true, a lease without keys and locks is also refused.
+ *
+ * The stored outcome of a session takes precedence over the guard.  The reason
+ * GUARD does not count as an outcome, so the client can repeat the write with a
+ * new guard.  The methods that change members, leadership or snapshots check a
+ * guard only on arrival.
  */
 #include "raftctl/lib/wire/guard.h"
 

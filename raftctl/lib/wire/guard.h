@@ -11,7 +11,7 @@
  *
  * Ownership: spans point into the bytes that were read.
  *
- * Format: raftkit-internals(5).
+ * Format: guard.c.
  */
 #ifndef RAFTCTL_LIB_WIRE_GUARD_H
 #define RAFTCTL_LIB_WIRE_GUARD_H
@@ -20,9 +20,7 @@
 #include "raftctl/lib/wire/mp.h"
 
 #define GUARD_METHOD "guarded"
-#define GUARD_USAGE                                                  \
-	"invalid parameters: expected [method, params, guard], see " \
-	"raftkit-internals(5)"
+#define GUARD_USAGE "invalid parameters: expected [method, params, guard]"
 #define GUARD_SETS_MAX 2 /* for an etcd user, and for the access rules */
 /* Limits of one set.  Both sets fit into WIRE_OVERHEAD_MAX. */
 #define GUARD_RANGES_MAX 1024

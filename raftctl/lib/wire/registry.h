@@ -28,7 +28,10 @@
  * revisions of their records.  The latter help if no replica could be asked,
  * because a restore moves the revisions of all groups alike.
  *
- * Documented in raftkit-internals(5).
+ * Each server reads its own replica of the registry, which may lag.  It serves
+ * all groups whose files it has, even if their records are lost, and deletes
+ * the files of a removed group.  The file "group" in a group's directory has
+ * its name, BORN, the member ID, and any former revision.
  */
 #ifndef RAFTCTL_LIB_WIRE_REGISTRY_H
 #define RAFTCTL_LIB_WIRE_REGISTRY_H
@@ -51,7 +54,7 @@
 #define REGISTRY_PREFIX "raftkit/groups/"
 /* All releases accept a record for group 1, and do not treat it as a group. */
 #define REGISTRY_DRAINED REGISTRY_PREFIX "1"
-/* prefix of the records of Kafka topics, see raftkit-internals(5) */
+/* prefix of the records of Kafka topics, see partition_record.h */
 #define REGISTRY_TOPICS REGISTRY_OURS "topics/"
 /* prefix of the settings of Kafka's consumer groups */
 #define REGISTRY_CONSUMERS REGISTRY_OURS "consumer-groups/"

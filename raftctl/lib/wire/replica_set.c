@@ -1,5 +1,14 @@
 /*
  * replica_set.c - the record of a group's replicas in the store of group 1.
+ *
+ * The keys of the map are named like the fields of struct replica_set, without
+ * "is_" and "has_".  In a move, "old" and "new" are the members, "any" is
+ * takes_any, and "present" is has_replica.  A group from below feature level 14
+ * can lack the record.
+ *
+ * A report with other cluster IDs ends all moves.  The group's leader stores a
+ * lasting error, deletes a move at its end, and then tries to hand over to the
+ * server `lead`.
  */
 #include "raftctl/lib/wire/replica_set.h"
 

@@ -12,7 +12,7 @@
  * The group's own log remains the truth about its members.  The record of group
  * 1 has only moves, each of which replaces a server.
  *
- * The value is a MessagePack map, documented in raftkit-internals(5).
+ * The value is a MessagePack map, see replica_set.c.
  */
 #ifndef RAFTCTL_LIB_WIRE_REPLICA_SET_H
 #define RAFTCTL_LIB_WIRE_REPLICA_SET_H

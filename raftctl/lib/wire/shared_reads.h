@@ -23,7 +23,11 @@
  *
  * Threads: only one thread at a time may use a buffer.
  *
- * raftkit-internals(5) describes the option `shared` of stream.read.
+ * The gateway gives the random ID of the memory to stream.read, in the option
+ * `shared`.  Entries from the disk can then have "data_at" or "values_at" as
+ * [ticket, position, length], instead of "data" or "values".  The option has no
+ * effect for other clients, or with another ID.  If the gateway cannot claim a
+ * ticket, it repeats the read without the option.
  */
 #ifndef RAFTCTL_LIB_WIRE_SHARED_READS_H
 #define RAFTCTL_LIB_WIRE_SHARED_READS_H

@@ -1,5 +1,20 @@
 /*
  * entry_ids.c - the IDs of the entries of topics.
+ *
+ * The lead of a topic grows in two cases:
+ *
+ * - A put stores a key that consists of the topic, "/" and an ID.  All keys of
+ *   a job, and from level 17 on its kept result, count for the topic
+ *   jobs/QUEUE/open.  Once the group has 10000 leads, a put creates further
+ *   ones only for queues.  `raftsnap import` creates none.
+ * - An append finds a higher ID.  It examines the last 256 keys that begin with
+ *   the topic, "/" and a digit, and the first 256 positions of readers: keys
+ *   that begin with the topic and "@", with an ID as their value.  It ignores a
+ *   position that, read as microseconds since 1970, is over a year ahead of the
+ *   replicated time.
+ *
+ * An entry that is deleted before either case applies has no effect on later
+ * IDs.
  */
 #include "raftd/fsm/kv/entry_ids.h"
 

@@ -1,5 +1,9 @@
 /*
  * job_timers.c - the leases that end the claims and the delays of jobs.
+ *
+ * A client needs the right to write taken/ID to use its timer as a lease, even
+ * after the key of a claim was deleted.  A command that deletes the value of a
+ * job also deletes attempts/ID and any delay, in the same revision.
  */
 #include "raftd/fsm/kv/job_timers.h"
 

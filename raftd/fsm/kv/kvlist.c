@@ -1,5 +1,10 @@
 /*
  * kvlist.c - pack records as MessagePack, one by one and in pages.
+ *
+ * The etcd gateway lists with the option `slice`, which filters and sorts only
+ * the next 65536 keys.  If keys remain, the result has the key "scanned", to be
+ * used as `after`.  Unless sorted by key, the slices are always in ascending
+ * order of keys.
  */
 #include "raftd/fsm/kv/kvlist.h"
 

@@ -1,5 +1,15 @@
 /*
  * streamchanges.c - report the partitions that have changed.
+ *
+ *   stream.changes [rev, {wait, max_stale}]
+ *	-> {"rev", "complete",
+ *	    "partitions": [[topic, partition, start, stable, end], ...]}
+ *
+ * Wait up to `wait` ms until this replica's revision differs.  Repeated
+ * elements are equal.  If "complete" is true, all partitions are listed: after
+ * a deleted topic, more than 1024 changes, or a future revision.  With
+ * `max_stale`, fail with BUSY unless the replica has served a linearizable read
+ * within that many ms.  The client needs the right to read all keys.
  */
 #include "raftd/fsm/stream/streamchanges.h"
 

@@ -1,6 +1,6 @@
 /*
  * streamchanges.h - the long polls that report which partitions have changed:
- * stream.changes, see raftkit-internals(5), and stream.wait, see raftrpc(5).
+ * stream.changes, see streamchanges.c, and stream.wait, see raftrpc(5).
  */
 #ifndef RAFTD_FSM_STREAM_STREAMCHANGES_H
 #define RAFTD_FSM_STREAM_STREAMCHANGES_H

@@ -19,6 +19,19 @@
  * An erasure urges the leader to compact each partition once.  Such a run
  * "erases": it removes all replaced records, even if a batch then grows.  Only
  * the leader knows about this, so after an election the runs begin again.
+ *
+ *   stream.dirty [topic, partition]
+ *	Return the next "topic" and "partition", if any.  An empty topic starts
+ *	the search.
+ *   stream.clean [topic, partition]
+ *	-> {"run", "start", "end", "dirty", "purge", "erases"}
+ *	Records before "dirty" are compacted already, and tombstones before
+ *	"purge" have expired.
+ *   stream.rewrite [topic, partition, offset, data, {run, count, time}]
+ *	The piece covers `count` offsets.  The pieces must be in order, and
+ *	include the range's last record.
+ *   stream.replace [topic, partition, {run, pieces, tombstones}]
+ *	The options count the pieces, and their unexpired tombstones.
  */
 #include <errno.h>
 #include <stdlib.h>

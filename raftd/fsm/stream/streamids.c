@@ -1,6 +1,20 @@
 /*
  * streamids.c - refuse commands that were meant for an earlier topic with the
  * same name.
+ *
+ * A command with a lower ID has no effect, and fails with ABSENT.  A commit
+ * then stores none of its positions.  stream.delete and stream.reset instead
+ * return "succeeded": false, and raise the ID even if the topic does not exist.
+ * The ID 0 counts as none.
+ *
+ * For Kafka, this covers records, settings, partitions, committed offsets and
+ * the deletion itself, with these limits:
+ *
+ * - A request without a topic ID applies to the topic that has the name when
+ *   the server looks it up, and so does the client's retry.  The server itself
+ *   repeats a Produce for the new topic only within one second.
+ * - A commit is not checked if its client may not read the topic.
+ * - The group eventually forgets the ID of a deleted topic.
  */
 #include "raftd/fsm/stream/streamids.h"
 

@@ -1,5 +1,12 @@
 /*
  * streamlag.c - the query stream.lag, and the arrival times of records.
+ *
+ *   stream.lag [time, [[topic, [partition, offset, ...]], ...]]
+ *
+ * Measure the lag of up to 4096 offsets at this time, which should be the
+ * present.  "topics" has a list for each topic, with [lag, skipped, lost,
+ * age_ms, percent] for each offset, or nil if the group lacks the partition.
+ * The last number is the share of a retention limit, see raftkit-streams(7).
  */
 #include "raftd/fsm/stream/streamlag.h"
 

@@ -1,5 +1,33 @@
 /*
  * streamlist.c - list topics and readers, in pages that fit into a message.
+ *
+ * The Kafka service and raftkit's tools use more than raftrpc(5) describes:
+ *
+ *   stream.topics
+ *	The flag `hidden` also lists hidden topics (streamrestore.h).  A
+ *	restored topic then has "restore" and "hidden", and the result has the
+ *	group's "level" and the "bytes" of all its records.  With `exact`, too,
+ *	"has_readers" says whether the group stores positions in the topic.
+ *	"kafka" marks a topic with a version and an age limit, unless it was
+ *	configured while it had no age limit.  With a finite age limit but no
+ *	version, such a topic is "unclassified".  The group's size limit ignores
+ *	a topic with "kafka", with `cleanup` 1, or with `retention_ms` 0.
+ *	Gaps beyond the last eight are added to the first.  Below feature level
+ *	17, only gaps after the start are known, and all but the last can be
+ *	estimates.  Without `brief`, a reply holds 7600 partitions, or 3700 with
+ *	gaps.
+ *   stream.positions
+ *	The flag `members` lists the readers that have members, with their data,
+ *	and returns the group's "level".  `pending` lists the positions in open
+ *	transactions, but at most one for each of the `partitions`.  Without
+ *	that option, more than 14000 can be TOO_LARGE.  A reader is "standalone"
+ *	until it gets members, unless it was created below feature level 15.
+ *   stream.readers [prefix, topic, {after}]
+ *	-> {"after", "readers": [[reader, topic, time,
+ *	    [partition, offset, ...]], ...]}
+ *	List the readers with this prefix in one topic, or with an empty name in
+ *	all.  The time is that of the last commit, or nil while the reader has
+ *	members.  Unless "after" is nil, it leads to the next page.
  */
 #include <assert.h>
 

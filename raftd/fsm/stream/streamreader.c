@@ -1,5 +1,27 @@
 /*
  * streamreader.c - committed positions of readers.
+ *
+ * The Kafka service uses more than raftrpc(5) describes:
+ *
+ *   stream.members [reader, data, {term}]
+ *	Store the members of a reader as opaque bytes; empty means none.
+ *   stream.reset [topic]
+ *	Delete all positions in a topic of another group.  If this group has the
+ *	topic, "succeeded" is false.
+ *   stream.commit
+ *	The option `keep_ms` (level 17) raises the time after which positions
+ *	expire, for as long as the reader exists.  A position can have an epoch
+ *	from 0 to 2^31-1.  With one, a commit that would exceed
+ *	STREAM_POSITIONS_MAX fails with TOO_LARGE instead of BUSY.
+ *
+ * With the option `term`, a method fails with CONDITION unless the group is
+ * still in this Raft term.
+ *
+ * A new reader has the highest generation that the group has seen.  Refused
+ * writes and lists of members report it in "generation", and a write may exceed
+ * it by at most 2^26.  A fence for all readers needs a higher generation, so
+ * only one client can claim each.  Other clients must not use generations in a
+ * cluster that serves Kafka.
  */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,5 +1,15 @@
 /*
  * streamrestore.c - keep a restore and other clients of a topic apart.
+ *
+ * The number of a restore is above 0.  Its stream.create fails with CONDITION
+ * if the name exists.  Its appends accept `time`, and fail with the cause
+ * "offset" unless the option `at` is the end of the partition.  Each read
+ * returns their flags `aborted` and `compacted`.  From feature level 17 on,
+ * `gap` can replace `count`, with at least 1,000,000,000 offsets.  Its
+ * stream.trim sets the start of a partition.
+ *
+ * Other commands for a hidden topic fail with CONDITION, but stream.create and
+ * stream.configure without the option fail with BUSY.
  */
 #include "raftd/fsm/stream/streamrestore.h"
 

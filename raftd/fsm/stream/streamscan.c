@@ -6,6 +6,10 @@
  * because these are in different ranges of the log.  A scan of pieces or copies
  * has the method STREAM_REWRITE, and jumps from entry to entry.  Only a scan of
  * copies has fsm_scan.segment.
+ *
+ * A result of stream.read ends after half of the request timeout, about 8,000
+ * batches, or 130,000 values.  In a compacted topic, its "stamp" is the
+ * replicated time from which retention counts.
  */
 #include "raftd/fsm/stream/streamcopy.h"
 #include "raftd/fsm/stream/streamgaps.h"

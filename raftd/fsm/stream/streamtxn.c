@@ -1,5 +1,15 @@
 /*
  * streamtxn.c - transactions of a stream group.
+ *
+ * A client needs the right to write the key that is named like the owner.  The
+ * first write of a transaction aborts the owner's earlier one.  Writes in an
+ * ended transaction do not succeed, and stream.end can be repeated.  A producer
+ * that repeats a batch from before the transaction's first write gets the cause
+ * "producer", and needs a higher epoch.
+ *
+ *   stream.overdue [owner, {term}]
+ *	Return the "owner" and "transaction" of one that is open after its
+ *	timeout, if any.  An empty owner selects all.
  */
 #include "raftd/fsm/stream/streamtxn.h"
 

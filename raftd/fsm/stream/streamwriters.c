@@ -8,7 +8,11 @@
  *   stream.held [owner, transaction]
  *	-> {"partitions": [[topic, partition], ...]}
  *
- * raftkit-internals(5) describes the fields.
+ * The list begins at the given producer, and "next" continues it.  "seq" and
+ * "time" are those of the producer's last record, and "first" is the offset at
+ * which its open transaction begins.  The last page also has the transactions
+ * whose producer the partition does not know, with only "first" and possibly
+ * "producer".
  */
 #include "raftd/fsm/stream/streammethods.h"
 #include "raftd/fsm/stream/streamstate.h"

@@ -1,6 +1,9 @@
 /*
  * etcd_lease.c - leases for etcd clients.  etcd's API specifies TTLs in
  * seconds.  Renewals are in etcd_keepalive.c.
+ *
+ * The locks of etcd's clients use these leases, so they fail while leaked
+ * grants fill the table of leases.
  */
 #include <errno.h>
 #include <string.h>

@@ -1,5 +1,65 @@
 /*
  * message.c - encode and decode the messages between servers.
+ *
+ * message.h has the common form.  `sum` is always a MessagePack uint32 of five
+ * bytes.  If it is wrong, the receiver drops the message or closes the link.
+ *
+ * The fields of "raft" depend on its type, and raftd/core/raft.h explains them.
+ * Type 5 is "append", and type 12 a snapshot (snapshot_chunk.h).
+ *
+ *	1, 3	pre-vote, vote	  new_term, last_index, last_term, transfer
+ *	2, 4	their replies	  new_term, granted
+ *	6	append reply	  ok, match, prev_index, hint_index, hint_term,
+ *				  last, round, promise, doubt
+ *	7	heartbeat	  commit, round, doubt
+ *	8	heartbeat reply	  round, last, promise, doubt
+ *	9, 10	read index, reply nonce, id, index, ok
+ *	11	timeout now
+ *	13	snapshot reply	  ok, index
+ *
+ * The other messages are:
+ *
+ *   removed [group, sum]
+ *	The receiver's removal is committed.  The sender then only responds to
+ *	requests that the receiver has forwarded.
+ *   space [group, full, sum, room]
+ *	A full sender repeats this twice per election timeout.  The others treat
+ *	it as full for two election timeouts after each message.  The leader
+ *	refuses writes unless a majority of the voters has space.  A full server
+ *	treats an append as a heartbeat.
+ *	In group 1, the optional `room` is the sender's room for copies of other
+ *	groups in bytes, or 2^64-1 if it is unknown.  In another group, a new
+ *	replica without room reports a full disk.  A member whose log already
+ *	gives it a vote answers with 2^64-1, and the replica continues.
+ *   lack [group, records, before, sum]
+ *	See struct replica_lack.  With `records`, the leader does not count the
+ *	sender as in sync.  The message precedes the next Raft message after a
+ *	change, on a new connection, and once per election timeout.
+ *   erase [group, index, sum, spare]
+ *	The sender is removing deleted data, and needs an entry after this
+ *	index.  The leader of a stream group also copies all records up to the
+ *	index.  The message is repeated once per election timeout.  While copies
+ *	remain, the leader sends the highest index of all members.  A follower
+ *	then sends the message four times per second, with its own index or 0,
+ *	and adds `spare` (erase_records.h).
+ *   life [group, life, sum]
+ *	The receiver raises the number in its record, as soon as the record is
+ *	about the sender's current start.
+ *   vouch [group, nonce, sum]
+ *	The receiver may vote, if its hello had "joining" and this nonce.
+ *   probe [group, sent, slow, quorum, 0, resting, sum, 0, false, out, in,
+ *       tried, busy, left]
+ *   echo [group, sent, sum]
+ *	See struct probe.  Version 1.16 expects the constants.
+ *   links [group, [id, age, ...], sum]
+ *	The peers that are connected to a follower in both directions.
+ *   store [group, store_max, is_default, sum]
+ *	This is sent once a second after a reload has changed the limit.
+ *   forward [group, nonce, id, call, sum]
+ *	`call` is a bin with the method and params.  The call "cancel" with the
+ *	same ID ends a request that still waits for a job.
+ *   answer [group, nonce, id, status, text, result, sum, times, added]
+ *	See struct answer.  The last two values are optional.
  */
 #include "raftd/host/base/message.h"
 

@@ -1,6 +1,20 @@
 /*
  * erase_deleted.c - remove deleted data from the files of a replica in a
  * limited time.
+ *
+ * If the file "erase" is invalid, missing or older than the newest snapshot,
+ * the server assumes that data was deleted before that snapshot.  A stream
+ * group assumes that for a file of version 1.15, too, see search_deletions.h.
+ *
+ * The copies of live records average at most 2 GB per day, in proportion to the
+ * setting snapshot-size.  In a cluster with stream groups, no replica begins a
+ * cleaning while its own disk lacks the margin of a move.
+ *
+ * The times of raftkit-guarantees(7) need some minutes more, and a second for
+ * each 16 MB of copies.  Restarts add nothing.  A server that was down or cut
+ * off can need the full time after it has caught up.  New backups lack a
+ * deleted value immediately, unless a session keeps it for retries, and a
+ * deleted record when it leaves the files.
  */
 #include "raftd/host/disk/erase_deleted.h"
 

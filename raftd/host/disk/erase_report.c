@@ -1,6 +1,24 @@
 /*
  * erase_report.c - report which deleted data a replica may still have in its
  * files, and let an administrator order its removal.
+ *
+ * In the result of "erase", "waits" can also be "lag".  The array "progress"
+ * changes while the cleaning advances.  "aborted" is true until the leader,
+ * which needs the same call, has overwritten the records of aborted
+ * transactions.  "split" is nil, unless batches have both trimmed and live
+ * records.  It then has the number of such "partitions", and the "topic",
+ * "partition" and "end" of one batch.
+ *
+ * "erase.compact" covers the records that the leader has when it first gets the
+ * index, and the index 0 orders nothing.  The result also has "id", "progress",
+ * and "has_compacted" and "has_aborted", which say whether the group has such
+ * records.  For an unfinished partition, it has "topic", "partition", "lag_ms",
+ * and "waits", which is "cleaner", "transaction" or "lag".
+ *
+ * In group 1, "directories" also returns the number of other "groups", and
+ * "kept": the "files" in quarantines and archives that can have deleted data,
+ * each with its "path" and its "group", or 0 for all groups.  Each call starts
+ * a new search, and returns the previous one with its "age_ms", or nil.
  */
 #include "raftd/host/disk/erase_report.h"
 

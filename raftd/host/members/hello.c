@@ -1,5 +1,41 @@
 /*
  * hello.c - the handshake of peers, and the decision whether to accept a link.
+ *
+ * A hello and its response are maps, whose keys are named like the fields of
+ * struct host_hello.  The last key is the checksum "sum".  An absent "group"
+ * means 1.  "server_cluster" has the cluster ID of the sender's group 1,
+ * followed by its IDs from before recoveries.  "known" is absent before the
+ * first contact.
+ *
+ * A server that waits to join a cluster has a cluster ID of zeros.  It adopts
+ * and stores the ID of the first hello that names it as the receiver and comes
+ * from one of its join addresses.  A hello creates a replica of a group only if
+ * both servers have the same current cluster ID in group 1.
+ *
+ * A server refuses a hello in these cases:
+ *
+ * - There is no common version of the protocol.
+ * - The sender supports or accepts no feature level from 16 on, or does not
+ *   support the level of the group.
+ * - The sender belongs to another cluster: its "cluster" differs, or its
+ *   "server_cluster" shares no ID with that of the receiver.  One that is
+ *   absent or consists of zeros is not compared.
+ * - The sender belongs to another restore of the same backup.  It then
+ *   remembers another directory in place of the receiver's restored one, and
+ *   the receiver has had a leader but has never met the sender's directory.
+ * - The sender was removed from the cluster, or has the ID of the receiver.
+ * - The sender is not a member, and the receiver has a leader.  Without one,
+ *   the receiver's own configuration may be too old to tell.  See also
+ *   stray_replica.h.
+ * - Another process with the sender's ID is still connected, so one of the two
+ *   must be using a copy of the other's data directory.  However, a sender at
+ *   the configured address replaces a process that the receiver cannot reach at
+ *   another address.
+ *
+ * If a member's address differs from the configuration, the member has moved,
+ * see member_address.c.  If it is unreachable at its configured address, a
+ * server tries a second one with the flag "seeks": the address that the member
+ * last reported, or the one on the connecting server's command line.
  */
 #include <errno.h>
 #include <stdio.h>

@@ -6,7 +6,7 @@
  * follower reports to the leader when each peer has last answered a probe.  It
  * does so after each interval, and when a link or the leader changes.
  *
- * Format: the message "links" in raftkit-internals(5).
+ * Format: the message "links" in raftd/host/base/message.c.
  */
 #ifndef RAFTD_HOST_MEMBERS_LINK_REPORTS_H
 #define RAFTD_HOST_MEMBERS_LINK_REPORTS_H

@@ -1,6 +1,14 @@
 /*
  * copy_forward.c - copy the oldest records of a stream group to the end of the
  * log.
+ *
+ * The slack is the setting snapshot-size or four segments, whichever is larger.
+ * The originals remain until the next snapshot.  Copies add at most 80% to the
+ * bytes written.  If space is short, they can add 200%, or more on a full disk.
+ * Except for a cleaning, the leader checks only its own free space, so copies
+ * can fill a follower's smaller disk.  To copy quiet partitions, the leader may
+ * read up to 2 GB of the log at once.  Such a partition then needs a few
+ * segments, plus one for each 512 MB of log.
  */
 #include "raftd/host/records/copy_forward.h"
 

@@ -1,5 +1,19 @@
 /*
  * watchers.c - start, check and end the watches of clients.
+ *
+ * The gateways use more than raftrpc(5) describes:
+ *
+ * - With the option `prev_optional`, a watch gets the changes of a snapshot's
+ *   revision with a "prev" of nil, when it starts at that revision or its
+ *   server installs the snapshot.  The option `checkpoints` has no effect.
+ * - With a guard and `state`, the result also has the guard's "auth", and
+ *   "denials".  That number rises when new access rules end a watch with a
+ *   guard, and all other such watches then end with CONDITION.  Watches with
+ *   the same two numbers thus keep their rights for equally long.
+ * - An event has "prev_compacted" if it has a previous record, and its revision
+ *   is that of the last history.compact.
+ * - watch.cancel [id, true] ends only the changes and heartbeats of a watch,
+ *   which still counts toward the limits.
  */
 #include "raftd/host/requests/watchers.h"
 

@@ -8,6 +8,9 @@
  * memory.  If the result has another digest, or the older files are damaged, it
  * loads the newest snapshot again.  Erased data cannot return, because its
  * files are gone.
+ *
+ * The log is short if it is smaller than the setting snapshot-size, or than the
+ * newer snapshot.  Such a start takes about twice as long.
  */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,5 +1,11 @@
 /*
  * snapshot_chunk.c - encode and decode the messages that transfer a snapshot.
+ *
+ * If the receiver has a part of another file, its first ack has the ID of that
+ * file, the size of the part, and an index of 0.  A leader that has this file
+ * resumes its transfer.  Otherwise the leader offers its own file again, and
+ * the receiver discards the part.  The receiver sends Raft's snapshot reply
+ * when it has verified and loaded the whole file.
  */
 #include "raftd/host/snapshots/snapshot_chunk.h"
 

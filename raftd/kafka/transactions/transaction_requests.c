@@ -1,5 +1,22 @@
 /*
  * transaction_requests.c - AddPartitionsToTxn, AddOffsetsToTxn and EndTxn.
+ *
+ * A request can arrive after the client has given up on it.  With transaction
+ * version 2, each transaction has its own epoch.  Other clients, such as
+ * librdkafka, keep their epoch after a transaction.  The servers therefore
+ * refuse a write unless the open transaction has added its partition or
+ * consumer group, and drop it if its client has disconnected.  They also refuse
+ * the first EndTxn on a connection that seems to be meant for an earlier
+ * transaction, see is_late_end().
+ *
+ * The protocol of these clients leaves two gaps:
+ *
+ * - A delayed write joins the next transaction if that one has added the same
+ *   partition or consumer group.  A delayed AddPartitionsToTxn or
+ *   AddOffsetsToTxn can have added it.  The write also joins a transaction that
+ *   has added more than 1024 partitions and consumer groups.
+ * - A delayed EndTxn ends the next transaction if its connection has added
+ *   nothing to either transaction.
  */
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"

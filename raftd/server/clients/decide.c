@@ -1,5 +1,12 @@
 /*
  * decide.c - decide whether a client may send a request.
+ *
+ * Only a server may name the key REGISTRY_AUTH.  `raftctl user` and Kafka's
+ * requests for SCRAM credentials use two other methods.  The server checks the
+ * right `admin`, and makes the request its own:
+ *
+ *	users.get [{}]			a linearizable get with `state`
+ *	users.put [value, {options}]	a put
  */
 #include "raftd/server/clients/decide.h"
 
@@ -79,7 +86,8 @@ name_table(struct frame *f, struct mp_buf *room, struct decision *d)
 
 	if (mp_read_array(&c, &count) < 0 || count != (is_put ? 2 : 1))
 		return kvargs_fail(&d->why, WIRE_USAGE,
-		    "invalid parameters: see raftkit-internals(5)");
+		    "invalid parameters: expected [%s{options}]",
+		    is_put ? "value, " : "");
 	mp_put_str(room, is_put ? "put" : "get");
 	params_at = room->len;
 	mp_put_array(room, is_put ? 3 : 2);

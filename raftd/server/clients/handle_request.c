@@ -579,7 +579,14 @@ read_error_format(struct conn *c, const struct frame *hello)
 
 /*
  * Handle the request "hello".  Its optional parameter is a map with the options
- * of raftrpc(5) and raftkit-internals(5).
+ * of raftrpc(5).  The name in `client` begins with "raftctl/" for raftctl and
+ * its library.
+ *
+ * With the option `who`, a gateway acts on behalf of a client, named as in
+ * raftd.access(5), whose address is `from`.  Only the server's own user can
+ * send it, on a Unix socket.  An empty name is anonymous, and "raftd" has all
+ * rights.  "raftd@N" is the same, but requests fail with CONDITION unless the
+ * access rules have version N, which grows with each reload.
  */
 static void
 handle_hello(struct conn *c, const struct frame *f)

@@ -1,5 +1,10 @@
 /*
  * inbound.c - accept and read the connections of other servers.
+ *
+ * With TLS, a server offers the ALPN protocol "raftkit-group:NUMBER" for each
+ * group but the first, so that the process of that group runs the handshake.
+ * If this process had to be started first, the response is the notification
+ * "redial" without parameters, and the server connects again at once.
  */
 #include <errno.h>
 #include <event2/event.h>

@@ -38,7 +38,7 @@
  *
  * Threads: the event thread.
  *
- * Format: raftkit-internals(5).
+ * Format: raftd/host/members/hello.c and raftd/host/base/message.c.
  */
 #ifndef RAFTD_SERVER_PEERS_PEER_H
 #define RAFTD_SERVER_PEERS_PEER_H

@@ -1,13 +1,11 @@
 #!/bin/sh
 # test_guarantees.sh: each guarantee in the manual names tests in comments, and
 # these files exist and are executable.  Each excuse of the simulator quotes a
-# limit of a guarantee that names its file.  A limit follows its guarantee, or
-# is in raftkit-internals(5) under the same title.
+# limit of a guarantee that names its file.
 . "$(dirname "$0")/../../common/lib.sh"
 
 others="raftkit-jobs.7 raftkit-kafka.7 raftkit-etcd.7 raftd.access.5"
 page=$T/guarantees
-exact=$T/exact
 section() { # PAGE HEADING
 	sed -n "/^\.Sh $2\$/,/^\.Sh /p" "$top/man/$1"
 }
@@ -28,7 +26,6 @@ for other in $others; do
 	ok "$other has guarantees" test -n "$(named "$T/section")"
 	cat "$T/section" >>"$page"
 done
-section raftkit-internals.5 "LIMITS OF THE GUARANTEES" >"$exact"
 is "no other page has guarantees" \
     "$(cd "$top/man" && grep -lx '\.Sh GUARANTEES' -- * | sort | xargs)" \
     "$(echo "$others" | xargs -n 1 | sort | xargs)"
@@ -53,20 +50,12 @@ sed '/ tests\/[a-z]*\/jobs\/test_lock/d' "$page" >"$T/page"
 is "the check finds a guarantee that names no test" "$(unproven "$T/page")" \
     "A lock never has more holders than it allows.: no test"
 
-is "each title in raftkit-internals(5) is that of a guarantee" \
-    "$(grep '^\.It ' "$exact" | grep -vxF -f "$page")" ""
-
 limits() { # PAGE: print "FILE<TAB>LIMITS" for each file of each guarantee
 	awk '
-	/^\.(It|Sh) / { title = $0; text = "" }
-	FILENAME == ARGV[1] {
-		if ($0 != title && !/^\.\\"/)
-			exact[title] = exact[title] " " $0
-		next
-	}
-	/^\.\\" tests\// { print $2 "\t" text exact[title] }
+	/^\.(It|Sh) / { text = "" }
+	/^\.\\" tests\// { print $2 "\t" text }
 	/^\.\\"/ { next }
-	text != "" || /^Limits: / { text = text " " $0 }' "$exact" "$1"
+	text != "" || /^Limits: / { text = text " " $0 }' "$1"
 }
 unstated() { # PAGE TREE: print the excuses that the page does not state
 	limits "$1" >"$T/limits"
@@ -87,10 +76,6 @@ sed '/can outlast an age limit/s/sixteenth/hundredth/' "$page" >"$T/page"
 is "the check finds an excuse whose limit has changed" \
     "$(unstated "$T/page" "$top")" \
     "tests/sim/stream_model.c: can outlast an age limit by a sixteenth"
-sed 's/^\.It Sy Clocks are wrong/.It Sy Clocks drift/' "$page" >"$T/page"
-like "a limit in raftkit-internals(5) counts only under its title" \
-    "$(unstated "$T/page" "$top")" \
-    'tests/sim/lease_clients.c: by no more than the time *'
 mkdir -p "$T/tests/sim"
 cat >"$T/tests/sim/stream_model.c" <<'END'
 /* EXCUSE: "a lease has no owner" */

@@ -926,7 +926,7 @@ START_TEST(test_short_file_with_a_torn_end_can_be_opened)
 }
 END_TEST
 
-/* The example of raftwal(5). */
+/* Check the bytes of a log with one entry and a mark, see raftwal(5). */
 START_TEST(test_format_matches_the_manual_page)
 {
 	static const uint8_t payload[] = "\xa3put\x92\xc4\x01k\xc4\x01v";

@@ -1,5 +1,22 @@
 /*
  * restored_cluster.c - the first revision of a restored cluster.
+ *
+ * The schedule gives at most 14 digits until September 2054.  `raftsnap
+ * restore` or `raftwal recover` reads the clock, or the first leader of a
+ * cluster that was restored with -n or --cluster.  A write or a whole
+ * transaction uses one revision, and so do each granted lock, each expired
+ * lease with keys, and each step of a job.
+ *
+ * If the backup's revision is already above the schedule, the new cluster adds
+ * a margin to it: 1,000,000,000, plus 1,000,000 for each second of the backup's
+ * age.
+ *
+ * A backup whose revision has 16 digits continues at the time in microseconds,
+ * but advances at least by the same margin.  So does a backup from below
+ * feature level 13, because a restore or the name of a key may have raised its
+ * cluster's revision to 16 digits afterwards.  The margin, or such a key, can
+ * raise a revision above the current time in microseconds.  A cluster that is
+ * then restored from an older backup can start below that revision.
  */
 #include "raftd/fsm/kv/store/restored_cluster.h"
 
