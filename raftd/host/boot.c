@@ -434,7 +434,9 @@ move_own_log(struct host *h, struct errtext *et)
 	host_log(h, HOST_WARN,
 	    "event=log_moved to=quarantine/%s text=\"this server started with "
 	    "an old copy of its directory and accepted writes that the other "
-	    "members do not have\"",
+	    "members do not have\" "
+	    "advice=\"see 'Old copies of a data directory' in "
+	    "raftkit-recovery(7)\"",
 	    name);
 	return 0;
 }
@@ -487,7 +489,10 @@ open_archive(struct host *h)
 	    .take = archive_take,
 	    .yield = archive_yield};
 	if (error < 0)
-		host_log(h, HOST_ERROR, "event=archive_failed error=\"%s\"",
+		host_log(h, HOST_ERROR,
+		    "event=archive_failed error=\"%s\" "
+		    "advice=\"'raftsnap --at' cannot reach as far back: "
+		    "check archive/ and its disk\"",
 		    strerror(-error));
 }
 
@@ -526,7 +531,9 @@ open_log(struct host *h, struct replay *rp, bool fresh,
 		    (unsigned long long)report->torn_bytes);
 	if (report->damaged > 0)
 		host_log(h, HOST_ERROR,
-		    "event=damaged_log problems=%llu text=\"%s\"",
+		    "event=damaged_log problems=%llu text=\"%s\" "
+		    "advice=\"check the disk, and find the damage with "
+		    "'raftwal check'\"",
 		    (unsigned long long)report->damaged, report->text);
 	return 0;
 }
@@ -570,7 +577,9 @@ start_core(struct host *h, const struct replay *rp, struct errtext *et)
 		boot.damaged = true;
 		host_log(h, HOST_ERROR,
 		    "event=damaged_group group=%u first=%llu last=%llu "
-		    "last_known=%llu",
+		    "last_known=%llu "
+		    "advice=\"if no member has the missing entries, see "
+		    "raftkit-recovery(7)\"",
 		    h->group_id, (unsigned long long)wg[i].first,
 		    (unsigned long long)wg[i].last,
 		    (unsigned long long)wg[i].last_known);

@@ -580,7 +580,9 @@ handle_done_jobs(struct host *h)
 		} else if (j->kind == JOB_COMPACT) {
 			if (j->error != 0)
 				host_log(h, HOST_ERROR,
-				    "event=compact_failed error=\"%s\"",
+				    "event=compact_failed error=\"%s\" "
+				    "advice=\"check the permissions and the "
+				    "disk\"",
 				    strerror(-j->error));
 			else if (j->last > 0)
 				h->log.compact.wanted = true;
@@ -730,7 +732,10 @@ handle_message(struct host *h, const struct peer_event *in)
 	 * parameters. */
 	f.params = mp_span(cur.p, (size_t)(cur.end - cur.p));
 	if (error < 0 || handle_frame(h, in, &f) < 0)
-		host_log(h, HOST_WARN, "event=bad_message peer=%llu",
+		host_log(h, HOST_WARN,
+		    "event=bad_message peer=%llu "
+		    "advice=\"check the network and the version of this "
+		    "member\"",
 		    (unsigned long long)in->peer);
 }
 

@@ -336,7 +336,10 @@ reload_conf(struct server *s)
 	if (ret == 0 && s->group_process == NULL) {
 		host_set_restart_for(s->host, restart_for);
 		if (restart_for[0] != '\0')
-			log_event(HOST_WARN, "event=reload.restart settings=%s",
+			log_event(HOST_WARN,
+			    "event=reload.restart settings=%s "
+			    "advice=\"restart the server to apply these "
+			    "settings\"",
 			    restart_for);
 	}
 	if (ret == 0) {

@@ -45,7 +45,10 @@ enforce_rules(struct server *s, struct mp_span roots, const struct errtext *et)
 	char quoted[2 * sizeof(et->text)];
 
 	if (et->text[0] != '\0')
-		log_event(HOST_ERROR, "event=access.invalid cause=%s",
+		log_event(HOST_ERROR,
+		    "event=access.invalid cause=%s "
+		    "advice=\"replace the stored rules with 'raftctl access "
+		    "set', as root on a Unix socket\"",
 		    log_quote(quoted, sizeof(quoted), et->text));
 	adopt_roots(s, roots);
 	service_set_rules(s->service, &s->rules);

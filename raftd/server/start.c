@@ -824,7 +824,9 @@ report_ready(struct server *s)
 	}
 	if (c->ready_fd != UINT64_MAX && !s->is_restart &&
 	    notify_ready_fd((int)c->ready_fd) < 0)
-		log_event(HOST_WARN, "event=ready.failed");
+		log_event(HOST_WARN,
+		    "event=ready.failed "
+		    "advice=\"check the descriptor of --ready-fd\"");
 	notify_send("READY=1");
 }
 
@@ -899,7 +901,10 @@ serve_once(struct server *s, int *status)
 static void
 warn_of_unshared_reads(const struct conf *c, int error)
 {
-	log_event(HOST_WARN, "event=kafka.unshared group=%u error=\"%s\"",
+	log_event(HOST_WARN,
+	    "event=kafka.unshared group=%u error=\"%s\" "
+	    "advice=\"old records are slower to read without shared memory: "
+	    "check the limits on memory, file size and system calls\"",
 	    c->group != 0 ? (unsigned)c->group : 1, strerror(error));
 }
 

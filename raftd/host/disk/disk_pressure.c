@@ -72,7 +72,10 @@ start_shortage(struct host *h)
 	s->check_ns = h->now.mono_ns;
 	s->report_ns = h->now.mono_ns;
 	h->log.space.handovers = 0;
-	host_log(h, HOST_ERROR, "event=nospace text=\"%s\"",
+	host_log(h, HOST_ERROR,
+	    "event=nospace text=\"%s\" "
+	    "advice=\"delete other files, or lower the retention of "
+	    "streams\"",
 	    "no disk space for the log: the server accepts no writes");
 }
 
@@ -252,9 +255,12 @@ handle_slow_disk(struct host *h)
 
 	if (stalled != s->is_stalled) {
 		s->is_stalled = stalled;
-		host_log(h, stalled ? HOST_WARN : HOST_INFO, "event=%s ms=%llu",
-		    stalled ? "disk_stalled" : "disk_ok",
-		    (unsigned long long)(age / 1000000));
+		host_log(h, stalled ? HOST_WARN : HOST_INFO,
+		    "event=%s ms=%llu%s", stalled ? "disk_stalled" : "disk_ok",
+		    (unsigned long long)(age / 1000000),
+		    stalled ? " advice=\"if this is frequent, use a faster "
+			      "disk, or raise election\""
+			    : "");
 	}
 }
 

@@ -413,7 +413,9 @@ warn_if_late(struct host *h)
 	if (h->now.wall_ms < e->warned_ms + h->opt.clean_ms)
 		return;
 	e->warned_ms = h->now.wall_ms;
-	host_log(h, HOST_WARN, "event=erase_late group=%u index=%llu",
+	host_log(h, HOST_WARN,
+	    "event=erase_late group=%u index=%llu "
+	    "advice=\"run 'raftctl doctor'\"",
 	    h->group_id, (unsigned long long)e->end);
 }
 
@@ -621,7 +623,8 @@ erase_job_done(struct host *h, struct job *j)
 	if (j->error < 0)
 		host_log(h, HOST_WARN,
 		    "event=erase_failed group=%u error=\"%s\" "
-		    "what=deleted_data",
+		    "what=deleted_data "
+		    "advice=\"run 'raftctl doctor'\"",
 		    h->group_id, strerror(-j->error));
 	if (j->kind != JOB_SAVE_FILE)
 		e->has_failed = j->error < 0;

@@ -171,7 +171,9 @@ repair_search_done(struct host *h, const struct job *j)
 		d->identity_damaged = true;
 		m->problems++;
 		host_log(h, HOST_ERROR,
-		    "event=rot file=identity group=%u problem=deleted",
+		    "event=rot file=identity group=%u problem=deleted "
+		    "advice=\"the server cannot start again: follow 'A disk "
+		    "is lost' in raftkit-recovery(7)\"",
 		    h->group_id);
 	}
 	if (j->last != 0)
@@ -180,7 +182,8 @@ repair_search_done(struct host *h, const struct job *j)
 		return;
 	m->problems++;
 	host_log(h, HOST_ERROR,
-	    "event=rot segment=%llu group=%u problem=deleted",
+	    "event=rot segment=%llu group=%u problem=deleted "
+	    "advice=\"check the disk and the kernel's log\"",
 	    (unsigned long long)j->from, h->group_id);
 	repair_log(h);
 }
@@ -211,7 +214,9 @@ host_scrubbed(struct host *h, const struct scrub_result *r)
 	if (r->identity_damaged) {
 		m->problems++;
 		host_log(h, HOST_ERROR,
-		    "event=rot file=identity group=%u problem=unreadable",
+		    "event=rot file=identity group=%u problem=unreadable "
+		    "advice=\"the server cannot start again: follow 'A disk "
+		    "is lost' in raftkit-recovery(7)\"",
 		    h->group_id);
 	}
 	if (r->error == 0 && repair_archive_checked(h, &r->old))
@@ -234,7 +239,8 @@ host_scrubbed(struct host *h, const struct scrub_result *r)
 		return;
 	m->problems++;
 	host_log(h, HOST_ERROR,
-	    "event=rot file=%s offset=%llu group=%u index=%llu problem=%s",
+	    "event=rot file=%s offset=%llu group=%u index=%llu problem=%s "
+	    "advice=\"check the disk and the kernel's log\"",
 	    r->problem.file, (unsigned long long)r->problem.offset,
 	    r->problem.group, (unsigned long long)r->problem.index,
 	    r->problem.problem);

@@ -41,7 +41,9 @@ apply_record(struct host *h, const struct record *r, bool may_pause,
 		h->clock.offset = wall_ms - r->stamp;
 	if (st == WIRE_BUG)
 		host_log(h, HOST_ERROR,
-		    "event=apply_failed group=%u index=%llu error=\"%s\"",
+		    "event=apply_failed group=%u index=%llu error=\"%s\" "
+		    "advice=\"if this version is too old for the feature "
+		    "level, install the newer one again\"",
 		    h->group_id, (unsigned long long)r->index, err->message);
 	return st;
 }

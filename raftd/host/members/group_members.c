@@ -52,8 +52,11 @@ members_set_removed(struct host *h, uint64_t by)
 	h->group.linger_until = h->now.mono_ns + 2 * h->opt.election_ns;
 	host_log(h, HOST_WARN,
 	    "event=removed group=%u text=\"server %llu reports that this "
-	    "server was removed from the cluster\"",
-	    h->group_id, ULL(by));
+	    "server was removed from the cluster\"%s",
+	    h->group_id, ULL(by),
+	    h->group_id == HOST_GROUP_DEFAULT
+		? " advice=\"disable its service\""
+		: "");
 }
 
 /*

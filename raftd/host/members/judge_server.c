@@ -214,9 +214,12 @@ update_result(struct host *h, uint64_t slow_ns, const struct probe *own)
 	s->is_sick = !s->is_sick;
 	s->changes++;
 	host_log(h, s->is_sick ? HOST_WARN : HOST_INFO,
-	    "event=%s ms=%" PRIu64 " bytes_per_s=%" PRIu64,
+	    "event=%s ms=%" PRIu64 " bytes_per_s=%" PRIu64 "%s",
 	    s->is_sick ? "server.sick" : "server.well", slow_ns / MS_NS,
-	    MAX(own->sent_per_s, own->received_per_s));
+	    MAX(own->sent_per_s, own->received_per_s),
+	    s->is_sick ? " advice=\"check the network and the processor time "
+			 "of this server\""
+		       : "");
 }
 
 /*

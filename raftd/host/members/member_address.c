@@ -230,7 +230,9 @@ address_propose_moves(struct host *h)
 		if (strcmp(e.address[i], before.address[i]) != 0)
 			host_log(h, HOST_WARN,
 			    "event=moved group=%u index=%llu member=%llu "
-			    "from=%s to=%s",
+			    "from=%s to=%s "
+			    "advice=\"if you have not moved this member, "
+			    "look for a second process with its ID\"",
 			    h->group_id, ULL(h->log.last),
 			    ULL(e.config.member[i].id), before.address[i],
 			    e.address[i]);

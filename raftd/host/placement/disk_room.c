@@ -240,7 +240,10 @@ report_stop(struct host *h)
 	    h->now.mono_ns < ps->told_ns)
 		return;
 	if (h->log.space.is_copy_stopped && !ps->told_stopped)
-		host_log(h, HOST_WARN, "event=copy_stopped group=%u free=%llu",
+		host_log(h, HOST_WARN,
+		    "event=copy_stopped group=%u free=%llu "
+		    "advice=\"the other groups need the rest of the disk: "
+		    "make room for this new replica\"",
 		    h->group_id, (unsigned long long)h->log.space.disk.free);
 	ps->told_stopped = h->log.space.is_copy_stopped;
 	ps->told_ns = h->now.mono_ns + h->opt.heartbeat_ns;

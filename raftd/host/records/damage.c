@@ -84,7 +84,8 @@ repair_archive_checked(struct host *h, const struct scrub_old *o)
 		return false;
 	h->records.archive_watch.suspect = 0;
 	host_log(h, HOST_ERROR,
-	    "event=rot file=archive/%s offset=%llu group=%u problem=%s",
+	    "event=rot file=archive/%s offset=%llu group=%u problem=%s "
+	    "advice=\"check the disk and the kernel's log\"",
 	    o->problem.file, (unsigned long long)o->problem.offset, group,
 	    o->problem.problem);
 	if (o->mended > 0)
@@ -93,7 +94,9 @@ repair_archive_checked(struct host *h, const struct scrub_old *o)
 	if (o->left > 0)
 		host_log(h, HOST_ERROR,
 		    "event=mend_failed group=%u archived=%u segment=%llu "
-		    "error=\"%.200s\"",
+		    "error=\"%.200s\" "
+		    "advice=\"start a member that has these segments, or put "
+		    "the files back\"",
 		    group, o->left, (unsigned long long)o->segment, o->why);
 	return true;
 }

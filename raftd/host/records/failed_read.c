@@ -20,7 +20,8 @@ failed_read_report(struct host *h, const struct job *j, bool is_backup)
 	if (is_archived && h->records.damage.archive_damaged && !is_backup)
 		return;
 	host_log(h, HOST_ERROR,
-	    "event=log_read group=%u first=%llu last=%llu error=\"%s\"",
+	    "event=log_read group=%u first=%llu last=%llu error=\"%s\" "
+	    "advice=\"check the disk and the kernel's log\"",
 	    h->group_id, (unsigned long long)j->from, (unsigned long long)j->to,
 	    strerror(-j->error));
 	repair_failed_read(h, j);

@@ -729,7 +729,8 @@ scans_read_done(struct host *h, struct job *j)
 		return;
 	}
 	host_log(h, HOST_ERROR,
-	    "event=log_read group=%u first=%llu last=%llu error=\"%s\"",
+	    "event=log_read group=%u first=%llu last=%llu error=\"%s\" "
+	    "advice=\"check the disk and the kernel's log\"",
 	    h->group_id, (unsigned long long)j->from, (unsigned long long)j->to,
 	    strerror(-j->error));
 	repair_failed_read(h, j);

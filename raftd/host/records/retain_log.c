@@ -168,12 +168,15 @@ set_damaged(struct host *h, bool is_damaged)
 		return;
 	k->is_damaged = is_damaged;
 	host_log(h, is_damaged ? HOST_ERROR : HOST_INFO,
-	    "event=%s group=%u first=%llu needs=%llu",
+	    "event=%s group=%u first=%llu needs=%llu%s",
 	    !is_damaged	      ? "complete"
 	    : k->lack.records ? "records_missing"
 			      : "base_missing",
 	    h->group_id, (unsigned long long)h->st.first,
-	    (unsigned long long)k->needs);
+	    (unsigned long long)k->needs,
+	    is_damaged ? " advice=\"if no repair follows, start the members "
+			 "that are down\""
+		       : "");
 }
 
 void
@@ -363,8 +366,9 @@ retain_save_next_base(struct host *h, const struct transfers *t)
 	if (held == NULL && h->records.retained.lack.copy_before == 0) {
 		h->records.release.is_active = true;
 		host_log(h, HOST_WARN,
-		    "event=base_released group=%u first=%llu", h->group_id,
-		    (unsigned long long)index + 1);
+		    "event=base_released group=%u first=%llu "
+		    "advice=\"see 'A full disk' in raftkit-streams(7)\"",
+		    h->group_id, (unsigned long long)index + 1);
 	}
 	save_base(h, index, raft_term_at(h->raft, index));
 	return h->broken ? 0 : index;
@@ -390,8 +394,9 @@ retain_drop_done(struct host *h, const struct job *j)
 	}
 	if (j->error < 0)
 		host_log(h, HOST_ERROR,
-		    "event=forget_failed group=%u error=\"%s\"", h->group_id,
-		    strerror(-j->error));
+		    "event=forget_failed group=%u error=\"%s\" "
+		    "advice=\"check the permissions and the disk\"",
+		    h->group_id, strerror(-j->error));
 	else if (j->last > 0)
 		drop_archived(h);
 	else if (j->to + 1 == h->st.first)

@@ -130,7 +130,8 @@ send_read_done(struct host *h, struct job *j)
 			repair_failed_read(h, j);
 			host_log(h, HOST_ERROR,
 			    "event=log_read group=%u first=%llu last=%llu "
-			    "error=\"%s\"",
+			    "error=\"%s\" "
+			    "advice=\"check the disk and the kernel's log\"",
 			    h->group_id, (unsigned long long)j->from,
 			    (unsigned long long)j->to, strerror(-j->error));
 		}

@@ -31,7 +31,9 @@ host_check_space(struct host *h, uint64_t free_bytes, uint64_t disk_bytes)
 
 	h->disk_state.pressure.is_low = free_bytes < disk_bytes / 100 * percent;
 	if (h->disk_state.pressure.is_low && !was_low)
-		host_log(h, HOST_WARN, "event=disk_low free=%llu size=%llu",
+		host_log(h, HOST_WARN,
+		    "event=disk_low free=%llu size=%llu "
+		    "advice=\"make room before the server refuses writes\"",
 		    (unsigned long long)free_bytes,
 		    (unsigned long long)disk_bytes);
 }

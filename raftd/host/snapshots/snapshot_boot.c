@@ -154,7 +154,8 @@ snapshot_boot_load(struct host *h, struct errtext *et)
 				   ? errtext(et, error, "%.200s", why.text)
 				   : disk_read_failed(et, error, file[i].path);
 		host_log(h, HOST_ERROR,
-		    "event=snapshot_damaged group=%u file=%s error=\"%s\"",
+		    "event=snapshot_damaged group=%u file=%s error=\"%s\" "
+		    "advice=\"check the disk and the kernel's log\"",
 		    h->group_id, file[i].path, why.text);
 		/* Continue, because an older snapshot and the log may be enough
 		 * to restore the state.  Quarantine a damaged file, but not a
@@ -281,7 +282,9 @@ keep_log(struct host *h, const struct wal_group *wg, uint64_t index,
     struct errtext *et)
 {
 	host_log(h, HOST_ERROR,
-	    "event=snapshot_missing group=%u log_first=%llu state=%llu",
+	    "event=snapshot_missing group=%u log_first=%llu state=%llu "
+	    "advice=\"check the disk, and wait until the leader has sent a "
+	    "snapshot\"",
 	    h->group_id, (unsigned long long)wg->first,
 	    (unsigned long long)index);
 	if (is_only_voter(h))

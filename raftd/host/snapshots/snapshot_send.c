@@ -218,7 +218,8 @@ handle_piece(struct host *h, struct job *j)
 		w->reading = false;
 		if (j->error < 0 || j->out->len == 0) {
 			host_log(h, HOST_ERROR,
-			    "event=snapshot_read group=%u file=%s error=\"%s\"",
+			    "event=snapshot_read group=%u file=%s error=\"%s\" "
+			    "advice=\"check the disk and the kernel's log\"",
 			    h->group_id, j->path, strerror(-j->error));
 			w->peer = 0; /* the transfer begins again */
 			snapshot_check_all(h);
@@ -520,7 +521,9 @@ receive_failed(struct host *h, const struct job *j)
 	struct snap_receive *r = &h->snap->receive;
 
 	host_log(h, HOST_ERROR,
-	    "event=snapshot_receive_failed group=%u index=%llu error=\"%s\"",
+	    "event=snapshot_receive_failed group=%u index=%llu error=\"%s\" "
+	    "advice=\"the server retries: check the free space and the "
+	    "memory\"",
 	    h->group_id, (unsigned long long)r->index, strerror(-j->error));
 	/* This job runs after the queued writes. */
 	(void)snapshot_submit_drop(h, JOB_SNAP_DISCARD, r->path);

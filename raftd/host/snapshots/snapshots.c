@@ -120,8 +120,9 @@ log_drop_error(struct host *h, const char *path, int error)
 		return;
 	h->snap->stray_ns = h->now.mono_ns + STRAY_RETRY_NS;
 	host_log(h, HOST_WARN,
-	    "event=snapshot_unlink group=%u file=%s error=\"%s\"", h->group_id,
-	    path, strerror(-error));
+	    "event=snapshot_unlink group=%u file=%s error=\"%s\" "
+	    "advice=\"check the permissions and the disk\"",
+	    h->group_id, path, strerror(-error));
 }
 
 bool
@@ -204,7 +205,9 @@ snapshot_drop_done(struct host *h, const struct job *j)
 		if (j->error < 0 && j->error != -ENOENT) {
 			host_log(h, HOST_ERROR,
 			    "event=archive_failed group=%u file=%s "
-			    "error=\"%s\"",
+			    "error=\"%s\" "
+			    "advice=\"'raftsnap --at' cannot reach as far "
+			    "back: check archive/ and its disk\"",
 			    h->group_id, path, strerror(-j->error));
 			remove_file(h, path);
 		}
@@ -504,7 +507,9 @@ handle_failure(struct host *h, int error)
 	s->retry_ns = h->now.mono_ns + wait;
 	host_log(h, HOST_ERROR,
 	    "event=snapshot_failed group=%u index=%llu error=\"%s\" "
-	    "retry_ms=%llu",
+	    "retry_ms=%llu "
+	    "advice=\"the server retries: check the free space and the "
+	    "memory\"",
 	    h->group_id, (unsigned long long)s->index, strerror(-error),
 	    (unsigned long long)(wait / 1000000));
 	answer_waiting(h, error);
@@ -897,8 +902,9 @@ snapshot_replace_damaged(struct host *h, const char *path)
 		if (strcmp(h->records.held[i].file.path, path) != 0)
 			continue;
 		host_log(h, HOST_ERROR,
-		    "event=snapshot_damaged group=%u file=%s", h->group_id,
-		    path);
+		    "event=snapshot_damaged group=%u file=%s "
+		    "advice=\"check the disk and the kernel's log\"",
+		    h->group_id, path);
 		quarantine_file(h, path);
 		replace_snapshot(h, i);
 		return;
@@ -945,7 +951,9 @@ snapshot_replace_lost(struct host *h, struct job *j)
 
 		if (!is_lost(j, path))
 			continue;
-		host_log(h, HOST_ERROR, "event=snapshot_lost group=%u file=%s",
+		host_log(h, HOST_ERROR,
+		    "event=snapshot_lost group=%u file=%s "
+		    "advice=\"check the disk and the kernel's log\"",
 		    h->group_id, path);
 		replace_snapshot(h, i);
 	}

@@ -101,7 +101,8 @@ empty_directory(char *path, const char *but)
 		else if (e->fts_info != FTS_D && remove(e->fts_path) < 0 &&
 			 errno != ENOENT)
 			log_event(HOST_WARN,
-			    "event=erase.failed error=\"%s\" what=replica",
+			    "event=erase.failed error=\"%s\" what=replica "
+			    "advice=\"check the permissions and the disk\"",
 			    strerror(errno));
 	}
 	(void)fts_close(walk);
@@ -155,7 +156,8 @@ set_mounted_archive_aside(const struct conf *c)
 		error = disk.ops->sync_dir(disk.ctx, ".");
 	if (error < 0)
 		log_event(HOST_WARN,
-		    "event=erase.failed error=\"%s\" what=replica",
+		    "event=erase.failed error=\"%s\" what=replica "
+		    "advice=\"check the permissions and the disk\"",
 		    strerror(-error));
 	disk_real_close(&disk);
 }
@@ -173,7 +175,8 @@ delete_linked_archive(const struct conf *c)
 	if (!owns_archive(c)) {
 		log_event(HOST_WARN,
 		    "event=erase.foreign error=\"the linked archive remains, "
-		    "because it has files of another replica\"");
+		    "because it has files of another replica\" "
+		    "advice=\"give each replica its own archive directory\"");
 		return;
 	}
 	for (size_t i = 0; group_archive_names[i] != NULL; i++) {
@@ -225,7 +228,8 @@ group_process_erase(const struct conf *c, enum erase_reason reason)
 	}
 	if (error < 0) {
 		log_event(HOST_ERROR,
-		    "event=erase.failed error=\"%s\" what=replica",
+		    "event=erase.failed error=\"%s\" what=replica "
+		    "advice=\"check the permissions and the disk\"",
 		    strerror(-error));
 		return;
 	}

@@ -115,8 +115,9 @@ add_group(struct local_groups *gs, uint32_t id)
 	if (gs->count == GROUPS_MAX) {
 		if (!gs->full)
 			log_group(gs, HOST_ERROR,
-			    "event=groups.full group=%u limit=%d", id,
-			    GROUPS_MAX);
+			    "event=groups.full group=%u limit=%d "
+			    "advice=\"move some groups to other servers\"",
+			    id, GROUPS_MAX);
 		gs->full = true;
 		return NULL;
 	}
@@ -353,8 +354,10 @@ start_process(struct local_groups *gs, struct local_group *p, uint64_t to,
 	error = gs->env.start(gs->env.ctx, &s);
 	if (error < 0) {
 		log_group(gs, HOST_ERROR,
-		    "event=group.failed group=%u error=\"%s\"", p->record.id,
-		    strerror(-error));
+		    "event=group.failed group=%u error=\"%s\" "
+		    "advice=\"if this repeats, check the disk and the limits "
+		    "on memory and processes\"",
+		    p->record.id, strerror(-error));
 		retry_later(p, p->delay.started_ns);
 		return;
 	}
@@ -441,7 +444,8 @@ wait_for_member(const struct local_groups *gs, struct local_group *p)
 {
 	log_group(gs, HOST_ERROR,
 	    "event=group.lost group=%u name=%s text=\"the files of this group "
-	    "are missing: waiting until another member connects\"",
+	    "are missing: waiting until another member connects\" "
+	    "advice=\"if no member has the files, restore a backup\"",
 	    p->record.id, p->record.name);
 	p->lost = p->has_begun = true;
 	p->wanted = false;
@@ -495,7 +499,9 @@ handle_record_cb(const struct registry_group *g, void *ctx)
 	if (p->foreign) {
 		log_group(gs, HOST_ERROR,
 		    "event=group.foreign group=%u name=%s text=\"the directory "
-		    "belongs to another group with the same number\"",
+		    "belongs to another group with the same number\" "
+		    "advice=\"delete the new group and create it again, so "
+		    "that it gets another number\"",
 		    g->id, g->name);
 		return;
 	}
@@ -655,7 +661,10 @@ move_damaged_files(struct local_groups *gs, struct local_group *p, uint64_t to)
 	if (!read_note(gs, p->record.id, &note) || note.member == to ||
 	    gs->env.set_aside(gs->env.ctx, p->record.id, note.member) < 0)
 		return;
-	log_group(gs, HOST_WARN, "event=group.aside group=%u member=%llu",
+	log_group(gs, HOST_WARN,
+	    "event=group.aside group=%u member=%llu "
+	    "advice=\"delete groups/NUMBER.damaged-MEMBER when the group is "
+	    "healthy\"",
 	    p->record.id, (unsigned long long)note.member);
 	p->wanted = p->damaged = false;
 }

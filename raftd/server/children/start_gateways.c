@@ -31,6 +31,8 @@
 /* all sockets but the first one of the main listener */
 #define FURTHER_MAX ((1 + KAFKA_LISTENERS_MAX) * LISTENER_SOCKETS_MAX - 1)
 static_assert(3 + FURTHER_MAX <= CHILD_FDS_MAX);
+#define RESTART_ADVICE \
+	"advice=\"if this repeats, check the limits on memory and processes\""
 
 struct gateway_process {
 	const char *name;
@@ -270,8 +272,8 @@ retry_cb(evutil_socket_t fd, short what, void *arg)
 	(void)what;
 	if (error == 0)
 		return;
-	log_event(HOST_ERROR, "event=%s.failed error=\"%s\"", g->name,
-	    strerror(-error));
+	log_event(HOST_ERROR, "event=%s.failed error=\"%s\" " RESTART_ADVICE,
+	    g->name, strerror(-error));
 	schedule_restart(g);
 }
 
@@ -285,10 +287,13 @@ child_cb(evutil_socket_t sig, short what, void *arg)
 	(void)what;
 	if (g->pid == 0 || waitpid(g->pid, &status, WNOHANG) <= 0)
 		return;
-	log_event(g->is_draining && status == 0 ? HOST_INFO : HOST_ERROR,
-	    "event=%s.end pid=%d status=%d signal=%d", g->name, (int)g->pid,
+	const bool is_expected = g->is_draining && status == 0;
+
+	log_event(is_expected ? HOST_INFO : HOST_ERROR,
+	    "event=%s.end pid=%d status=%d signal=%d%s", g->name, (int)g->pid,
 	    WIFEXITED(status) ? WEXITSTATUS(status) : -1,
-	    WIFSIGNALED(status) ? WTERMSIG(status) : 0);
+	    WIFSIGNALED(status) ? WTERMSIG(status) : 0,
+	    is_expected ? "" : " " RESTART_ADVICE);
 	close_channel(g);
 	g->pid = 0;
 	if (!g->is_draining)
@@ -342,8 +347,10 @@ send_packet(const struct gateway_process *g, const struct mp_buf *b)
 	if (b->failed || g->channel < 0)
 		return;
 	if (send(g->channel, b->data, b->len, MSG_NOSIGNAL) < 0)
-		log_event(HOST_WARN, "event=%s.deaf error=\"%s\"", g->name,
-		    strerror(errno));
+		log_event(HOST_WARN,
+		    "event=%s.deaf error=\"%s\" "
+		    "advice=\"if this was a reload, reload again\"",
+		    g->name, strerror(errno));
 }
 
 void
@@ -423,7 +430,8 @@ gateway_process_free(struct gateway_process *g)
 		if (g->is_draining)
 			log_event(HOST_WARN,
 			    "event=%s.killed pid=%d text=\"the process did not "
-			    "finish its requests in time\"",
+			    "finish its requests in time\" "
+			    "advice=\"if this is frequent, raise grace\"",
 			    g->name, (int)g->pid);
 		close_channel(g);
 		(void)kill(g->pid, SIGKILL);

@@ -367,8 +367,11 @@ handle_exit(struct groups *gs, struct process *p, int status)
 	const uint32_t group = p->group;
 
 	log_event(code == EXIT_OK ? HOST_INFO : HOST_ERROR,
-	    "event=group.end group=%u pid=%d status=%d signal=%d", group,
-	    (int)p->pid, code, WIFSIGNALED(status) ? WTERMSIG(status) : 0);
+	    "event=group.end group=%u pid=%d status=%d signal=%d%s", group,
+	    (int)p->pid, code, WIFSIGNALED(status) ? WTERMSIG(status) : 0,
+	    code == EXIT_DATA ? " advice=\"replace the damaged replica with "
+				"'raftctl group move'\""
+			      : "");
 	close_channel(p);
 	*p = gs->process[--gs->count];
 	local_groups_handle_exit(gs->local, group, code);

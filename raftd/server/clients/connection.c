@@ -82,7 +82,9 @@ close_slow_client(struct conn *c)
 
 	s->stat.slow++;
 	log_event(HOST_WARN,
-	    "event=client.slow client=%llu unread=%zu who=%s from=%s",
+	    "event=client.slow client=%llu unread=%zu who=%s from=%s "
+	    "advice=\"let the client read its responses sooner, or raise "
+	    "client-output\"",
 	    (unsigned long long)c->id, c->out.bytes,
 	    log_quote(who, sizeof(who), c->who), conn_get_address(c));
 	conn_kill(c);

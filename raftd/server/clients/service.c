@@ -324,8 +324,10 @@ pause_accepting(struct service *s, int err)
 {
 	unsigned i;
 
-	log_event(
-	    HOST_ERROR, "event=client.accept error=\"%s\"", strerror(-err));
+	log_event(HOST_ERROR,
+	    "event=client.accept error=\"%s\" "
+	    "advice=\"check the limits on open files and memory\"",
+	    strerror(-err));
 	for (i = 0; i < s->listeners; i++)
 		(void)event_del(s->listening[i].event);
 	s->accept_retry_ns = boot_ns() + SERVICE_ACCEPT_RETRY_NS;

@@ -108,7 +108,8 @@ certificate_check(
 		certificate_judge(c, tls, whom, &v);
 	if (v.needs_warning)
 		log_event(HOST_WARN,
-		    "event=certificate for=%s file=%s cause=\"%s\"",
+		    "event=certificate for=%s file=%s cause=\"%s\" "
+		    "advice=\"renew it, unless the clock is wrong\"",
 		    whom == CERTIFICATE_CLIENTS ? "clients" : "peers",
 		    log_quote(quoted, sizeof(quoted), get_file(c, whom)),
 		    v.text);

@@ -169,7 +169,10 @@ log_drops(uint64_t lines, int error)
 {
 	char quoted[200];
 
-	log_event(HOST_WARN, "event=trace.dropped lines=%" PRIu64 " cause=%s",
+	log_event(HOST_WARN,
+	    "event=trace.dropped lines=%" PRIu64 " cause=%s "
+	    "advice=\"sample fewer requests, or check the file and its "
+	    "disk\"",
 	    lines,
 	    log_quote(quoted, sizeof(quoted),
 		error == -ENOBUFS ? "too many sampled requests, or a slow disk"

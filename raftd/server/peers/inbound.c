@@ -458,7 +458,9 @@ static void
 peers_pause_accepting(struct peers *ps, int err)
 {
 	log_once_per_minute(&ps->refusals.logged, HOST_ERROR,
-	    "event=link.accept error=\"%s\"", strerror(-err));
+	    "event=link.accept error=\"%s\" "
+	    "advice=\"check the limits on open files and memory\"",
+	    strerror(-err));
 	(void)event_del(ps->accept_ev);
 	ps->accept_retry_ns = boot_ns() + PEER_ACCEPT_RETRY_NS;
 }

@@ -133,7 +133,10 @@ add_link(struct peers *ps, const struct host_member *m)
 		return;
 	p = calloc(1, sizeof(*p));
 	if (p == NULL || link_set_addresses(p, m) < 0) {
-		log_event(HOST_ERROR, "event=peer.address peer=%llu",
+		log_event(HOST_ERROR,
+		    "event=peer.address peer=%llu "
+		    "advice=\"check the address of this member, and the free "
+		    "memory\"",
 		    (unsigned long long)m->id);
 		free(p);
 		return;
