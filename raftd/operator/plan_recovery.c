@@ -95,25 +95,22 @@ bool
 step_advise_recovery(struct plan *p)
 {
 	const struct view *v = p->v;
-	const int silent = pods_last(v->survivors & ~v->serving),
-		  last = pods_last(v->survivors);
+	const int silent = pods_last(v->survivors & ~v->serving);
 
 	if (silent != NO_POD) {
 		step_append(p->step,
 		    "; pod %s-%d may have data, but does not respond: start "
 		    "it, or delete its claim if its volume is lost",
 		    v->name, silent);
-	} else if (pods_count(v->survivors) == 1) {
-		step_append(p->step,
-		    "; only pod %s-%d has data: if the other volumes are lost, "
-		    "keep that data with 'kubectl exec %s-%d -- " SCRIPT
-		    " recover'",
-		    v->name, last, v->name, last);
 	} else if (v->survivors != 0) {
+		if (pods_count(v->survivors) == 1)
+			step_append(p->step, "; only pod %s-%d has data",
+			    v->name, pods_last(v->survivors));
+		else
+			step_append(p->step, "; %u pods have data",
+			    pods_count(v->survivors));
 		step_append(p->step,
-		    "; %u pods have data: if the other volumes are lost, keep "
-		    "that data with ",
-		    pods_count(v->survivors));
+		    ": if the other volumes are lost, keep that data with ");
 		append_plan(p, v->survivors);
 	}
 	step_append(p->step, SEE);

@@ -1,6 +1,6 @@
 #!/bin/sh
-# test_recover_alone.sh: "pod recover" needs no plan if one pod has all
-# remaining data of a group, or of the cluster.  An outage needs no recovery.
+# test_recover_alone.sh: one pod has all remaining data of a group, or of the
+# cluster, and recovers it.  An outage needs no recovery.
 # check-all: waits twice for a missing leader
 . "$(dirname "$0")/../../common/lib.sh"
 # shellcheck source=tests/cli/operator/harness.sh
@@ -51,8 +51,10 @@ lose_volumes a-0 a-1
 start_controller sets
 start_operator
 ok "the operator names the only pod with data" await raft/a status.step \
-    "only 1 of 3 voters*; only pod a-2 has data*exec a-2 -- *pod recover'*"
-ok "that pod recovers next to two empty ones" pod a-2 recover
+    "only 1 of 3 voters*; only pod a-2 has data*pod plan * in 2; do *"
+pod a-2 plan >"$T/plan" 2>"$T/summary"
+is "that pod makes a plan next to two empty ones" "$?" 0
+ok "it carries out the plan" pod a-2 recover - <"$T/plan"
 await raft/a status.voters 1
 ok "the cluster becomes ready again" ready a
 is "it has the data of both groups" \

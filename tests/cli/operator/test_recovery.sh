@@ -35,8 +35,9 @@ number_of() { # GROUP
 data_of() { # POD
 	echo "$K/volumes/$(get "pvc/data-a-$1" metadata.uid)/raftd"
 }
-make_plan() { # POD
-	pod "$1" plan >"$T/plan" 2>"$T/summary" || { cat "$T/summary" && false; }
+make_plan() { # POD [OPTION]
+	pod "$1" plan ${2:+"$2"} >"$T/plan" 2>"$T/summary" ||
+	    { cat "$T/summary" && false; }
 }
 try() { # POD ARGUMENT...
 	pod "$@" 2>&1
@@ -118,7 +119,8 @@ stalls "a silent pod does not count as empty" MajorityLost \
 wait_for 60 ctl a-4 status
 refuses "the other pod does not recover without it" 'a-3 may have data' \
     a-4 recover
-ok "a person accepts the loss" pod a-4 recover --accept-loss
+ok "a person accepts the loss" make_plan a-4 --accept-loss
+ok "the pod accepts that plan" pod a-4 recover - <"$T/plan"
 ok "the empty pods become voters" await raft/a status.voters 4
 stalls "the claim of the silent pod stays" LastReplica \
     'the claim data-a-3 is kept, because its pod does not *'

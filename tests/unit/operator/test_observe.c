@@ -792,7 +792,7 @@ START_TEST(test_only_kept_volume_is_recovered_before_any_deletion)
 	last_line[0] = last_line[1] = EMPTY;
 	ck_assert_str_eq(observe(), "NoLeader");
 	recover = strstr(step.text,
-	    "kubectl exec db-2 -- /usr/share/raftkit/kubernetes/pod recover");
+	    "kubectl exec db-2 -- /usr/share/raftkit/kubernetes/pod plan");
 	delete = strstr(step.text, "the resource and its claims");
 	ck_assert_msg(strstr(step.text, "1 of 3 pods respond") != NULL &&
 			  recover != NULL && delete != NULL && recover < delete,
