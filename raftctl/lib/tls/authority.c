@@ -215,6 +215,17 @@ has_common_authority(const STACK_OF(X509) * some, const STACK_OF(X509) * others,
  * fit: it stops at the first trusted authority, uses only one list of each
  * issuer, and needs a current list for every certificate.  The lists need no
  * valid signature, because their file is trusted.
+ *
+ * The verdict is that of `openssl verify -crl_check_all -extended_crl
+ * -use_deltas`, with these differences:
+ *
+ * - An authority needs no list, and a delta list needs no full list.
+ * - All lists of an authority count, whatever their dates.  A later list can
+ *   end a hold, unless an indirect list has it, but no other revocation.
+ * - The file need not contain the root.  Above an authority of the file, the
+ *   check follows only other authorities of the file.
+ * - If the file has several certificates with the name and key of one
+ *   authority, the revocation of any of them revokes that authority.
  */
 struct revocations {
 	STACK_OF(X509_CRL) * lists;
