@@ -1,6 +1,6 @@
 # Makefile: build, test and install raftkit.
 #
-# New source files need no change here.  The *.c files of each layer in
+# New source files need no change here.  The C and C++ files of each layer in
 # tests/layers.txt form a library, except main.c, which is a program.  A program
 # is linked only with the layers that its own layer may use.  In tests/unit and
 # tests/fuzz, each test_*.c and fuzz_*.c is a program.  In the other folders of
@@ -115,6 +115,7 @@ IS_CURRENT = set -- $$(printf '%s\n' '$(HASH)ifdef __clang__' 'clang __clang_maj
 	'$(HASH)else' 'gcc __GNUC__' '$(HASH)endif' | $(SHELL_CC) -E -P -x c - 2>/dev/null); \
 	case $$1 in gcc) [ $$2 -ge $(GCC_VERSION) ] ;; \
 	clang) [ $$2 -ge $(CLANG_VERSION) ] ;; *) false ;; esac
+HAS_CXX = $(SHELL_CC) -E -x c++ /dev/null >/dev/null 2>&1
 IS_GCC = $(call once,IS_GCC,$(filter gcc,$(shell $(IS_CURRENT); echo $$1)))
 # Without the flag, gcc initializes only one member of a union.  clang clears all.
 LANGUAGE_FLAGS = -std=c23 $(if $(IS_GCC),-fzero-init-padding-bits=unions)
@@ -149,6 +150,11 @@ AR_PLUGIN = $(call once,AR_PLUGIN,$(if $(FLTO),--plugin \
 	"$(dir $(shell $(SHELL_CC) -print-prog-name=lto-wrapper))liblto_plugin.so"))
 CFLAGS_ALL = $(LANGUAGE_FLAGS) $(WARN) $(OPT) $(COPY) -pthread -MMD -MP \
 	$(FLTO) $(SANITIZE) $(COVERAGE) $(CFLAGS)
+# C++ only wraps RE2, whose newer versions need many libraries of Abseil.  $(CC)
+# compiles and links it, too.
+CXXFLAGS_ALL = $(shell pkg-config --cflags re2) -std=c++23 -fno-exceptions \
+	-fno-rtti $(filter-out -std=% -W%-prototypes -Werror=implicit-%,$(CFLAGS_ALL))
+LIBS_re2 = $(call once,LIBS_re2,$(shell pkg-config --libs re2) -lstdc++)
 LDFLAGS_ALL = -pthread $(BIND_NOW) $(SANITIZE) $(LDFLAGS) \
 	$(if $(FLTO),$(FLTO) $(OPT) $(COPY) $(CFLAGS))
 # The name of msgpack-c depends on its version.
@@ -160,49 +166,7 @@ LIBS_raftctl = -ledit
 LIBS_raftstep = -ledit
 LIBS_unpack = -lz -llz4 -lsnappy -lzstd
 LIBS_password = -lcrypt -lcrypto
-TEST_LIBS = -Wl,--as-needed -lnghttp2 $(LIBS_password) $(LIBS_unpack) -lpcre2-8 -lcheck -lsubunit -lrt -Wl,--no-as-needed
-
-# Packages in Debian 12 and 13 and Ubuntu 24.04.  DEPS is only for building and
-# running the programs, and for the demo.  Their gcc is too old, see deps-gcc.
-DEPS = make binutils libc6-dev \
-	libevent-dev libmsgpack-dev libjansson-dev libbsd-dev libmd-dev \
-	libzstd-dev zlib1g-dev liblz4-dev libsnappy-dev libxxhash-dev libpcre2-dev \
-	libc-ares-dev libcurl4-openssl-dev libssl-dev libnetfilter-queue-dev \
-	libfuse3-dev libnghttp2-dev libcrypt-dev libedit-dev curl iproute2 jq
-DEB_DEPS = $(filter-out curl iproute2 jq,$(DEPS)) build-essential debhelper dpkg-dev mandoc
-LINT_DEPS = $(DEPS) check git clang-format clang-tidy-$(CLANG_VERSION) shellcheck \
-	pyflakes3 mandoc
-# A test of `make check` may use only these.  tests/release/install checks that.
-QUICK_DEPS = $(DEPS) check libsubunit-dev git openssl xxd procps kcat \
-	python3-msgpack python3-yaml
-# `make check-all` also tests the linters.
-CHECK_DEPS = $(QUICK_DEPS) $(LINT_DEPS) zstd iptables strace e2fsprogs xfsprogs \
-	util-linux bsdextrautils systemd zsh fish neovim python3-pynvim \
-	python3-kafka python3-confluent-kafka g++ pkgconf \
-	default-jre-headless
-# The packages for `make long` have their names in Debian 12.  It also needs the
-# Node.js that tests/interop/npm/package.json names, which Debian 12 lacks.
-LONG_DEPS = $(CHECK_DEPS) $(DEB_DEPS) \
-	debootstrap systemd-container conntrack tzdata spin \
-	golang-go wget httpie apache2-utils nghttp2-client \
-	python3-requests python3-httpx python3-h2 python3-etcd3 python3-etcd3gw
-# tests/fetch only unpacks these below .build.  Most of them would start a
-# service or replace another package if they were installed.
-UNPACKED_DEPS = etcd-server etcd-client patroni postgresql prometheus nginx \
-	haproxy rsyslog rsyslog-kafka syslog-ng-core syslog-ng-mod-rdkafka \
-	containerd runc containernetworking-plugins busybox-static \
-	chromium-headless-shell chromium-common chromium-driver $(GO_CLIENT)
-# The source of etcd's Go client and of its imports.  apt would add more than a
-# hundred packages that only the server needs.
-GO_CLIENT = $(patsubst %,golang-%-dev,etcd-server github-coreos-go-semver \
-	github-coreos-go-systemd github-coreos-pkg github-gogo-protobuf \
-	github-golang-protobuf-1-3 github-google-uuid go.uber-atomic \
-	go.uber-multierr go.uber-zap golang-x-net golang-x-sys golang-x-text \
-	google-genproto google-grpc)
-# Debian does not have these, so they come from conda-forge.
-CONDA_DEPS = kubernetes-server kubernetes-client kubernetes-node coredns seaweedfs
-# Debian's kcat also runs with this current library.
-CONDA_KAFKA_DEPS = librdkafka
+TEST_LIBS = -Wl,--as-needed -lnghttp2 $(LIBS_password) $(LIBS_unpack) $(LIBS_re2) -lcheck -lsubunit -lrt -Wl,--no-as-needed
 
 # LAYERS has a word "LAYER=USED" for each layer in tests/layers.txt and each
 # layer that it may use, itself included.
@@ -225,10 +189,10 @@ MAIN_raftstep = raftd/step/main.c
 
 # These files form the module $(TLS).
 TLS_SOURCES = $(filter-out %/tls.c,$(wildcard raftctl/lib/tls/*.c))
-src_of = $(filter-out $(1)/main.c $(TLS_SOURCES),$(wildcard $(1)/*.c \
-	$(if $(filter $(WHOLE),$(1)),$(1)/*/*.c $(1)/*/*/*.c)))
+src_of = $(filter-out $(1)/main.c $(TLS_SOURCES),$(wildcard $(foreach e,c cc, \
+	$(1)/*.$(e) $(if $(filter $(WHOLE),$(1)),$(1)/*/*.$(e) $(1)/*/*/*.$(e)))))
 main_of = $(wildcard $(1)/main.c $(1)/tool/main.c $(MAIN_$(1)))
-obj_of = $(patsubst %.c,$(B)/%.o,$(1))
+obj_of = $(patsubst %,$(B)/%.o,$(basename $(1)))
 lib_of = $(B)/lib/$(subst /,-,$(1)).a
 # $(parts_of FOLDER/main.c) returns the object and the archives of a program.
 parts_of = $(call obj_of,$(1)) \
@@ -251,11 +215,9 @@ exe_of = $(B)/tests/$(call kind_of,$(1))/$(patsubst main,$(call kind_of,$(1)),$(
 exes_of = $(foreach s,$(call prog_of,$(1)),$(call exe_of,$(s)))
 TESTS_BUILT = $(foreach d,tests/unit $(TEST_DIRS),$(call exes_of,$(d)))
 
-.PHONY: deps deps-check deps-long deps-long-debian deps-long-conda deps-lint \
-	deps-clang deps-deb deps-gcc deps-named
 .PHONY: all check long rights lint format demo install uninstall deb clean tests FORCE \
 	unit script crash cli interop cluster fuzz fuzzers sim soak mutants bench torture
-.PHONY: check-all deps-quick
+.PHONY: check-all
 .DELETE_ON_ERROR:
 .SECONDARY:
 .SUFFIXES:
@@ -388,9 +350,7 @@ $(B)/$(STATIC): $(B)/$(STATIC).o
 	$(LINK) -static-libgcc -Wl,-Bstatic,--start-group $(filter-out -lm,$(LIBS)) \
 		$(LIBS_raftctl) $(LIBS_tls) $(LIBS_unpack) $(LIBS_password) \
 		-lstdc++ -ltinfo -lxxhash -Wl,--end-group,-Bdynamic -lm
-.PHONY: static deps-static
-deps-static: deps-gcc
-	$(call install_packages,$(DEPS) g++)
+.PHONY: static
 static: deps-static
 	@+$(MAKE) --no-print-directory $(B)/$(STATIC)
 	@echo $(B)/$(STATIC)
@@ -424,7 +384,7 @@ $(B)/$(GATEWAY): $(call parts_of,raftd/gateway/main.c)
 $(B)/$(KAFKA): $(call parts_of,raftd/kafka/main.c)
 	@mkdir -p $(@D)
 	$(call say,link $@)
-	$(LINK) -lpcre2-8 $(LIBS_unpack) $(LIBS_password) $(LIBS)
+	$(LINK) $(LIBS_unpack) $(LIBS_password) $(LIBS) -Wl,--as-needed $(LIBS_re2)
 
 $(B)/$(OPERATOR): $(call parts_of,raftd/operator/main.c)
 	@mkdir -p $(@D)
@@ -506,16 +466,21 @@ $(call obj_of,$(filter-out $(BUSY_TESTS),$(call prog_of,tests/unit))): private \
 	$(if $(IS_GCC),-Wno-format-truncation)
 
 # An object that had a warning is out of date for a build with WERROR.
-$(B)/%.o: %.c $(B)/flags
+define compile
 	@mkdir -p $(@D)
 	$(call say,$(CC) $<)
-	$(Q)said=$$($(CC) $(CPPFLAGS_ALL) $(CFLAGS_ALL) -c -o $@ $< 2>&1); \
+	$(Q)said=$$($(CC) $(CPPFLAGS_ALL) $(1) -c -o $@ $< 2>&1); \
 	status=$$?; [ -z "$$said" ] || { printf '%s\n' "$$said" >&2; \
 	echo '$@: $$(if $$(WERROR),FORCE)' >>$(@:.o=.d); }; exit $$status
+endef
+$(B)/%.o: %.c $(B)/flags
+	$(call compile,$(CFLAGS_ALL))
+$(B)/%.o: %.cc $(B)/flags
+	$(call compile,$(CXXFLAGS_ALL))
 
 # Every object waits for $(B)/flags, so an older compiler compiles nothing.
-REQUIRE_COMPILER = $(IS_CURRENT) || { \
-	found=$${1:+is version $$2}; printf >&2 '%s\n' \
+REQUIRE_COMPILER = $(IS_CURRENT) && $(HAS_CXX) || { \
+	found=$${1:+is version $$2$$($(HAS_CXX) || echo ', without C++')}; printf >&2 '%s\n' \
 	"raftkit needs GCC $(GCC_VERSION) or clang $(CLANG_VERSION), but '$(CC)' $${found:-is missing}." \
 	"'make deps' gets GCC from Debian's gcc-$(GCC_VERSION), or from conda-forge with micromamba." \
 	"'make deps-clang' installs Debian's clang-$(CLANG_VERSION), for 'make CC=clang'." \
@@ -533,62 +498,19 @@ tests: $(TESTS_BUILT)
 
 # ---- packages -------------------------------------------------------------
 
-# $(call install_packages,NAMES) needs root or sudo only if one is missing.
-# The lock keeps `make -j` from running apt-get twice at the same time.
-# Other systems have other names for the packages, so only look for their files.
-define install_packages
-@command -v dpkg-query >/dev/null && command -v apt-get >/dev/null || \
-    CC="$(CC) $(CPPFLAGS)" exec tests/find-packages $(1); \
-exec 9<Makefile; flock 9; \
-missing=$$(printf '%s\n' $(1) | grep -vxF "$$(dpkg-query -W \
-    -f '$${db:Status-Abbrev}$${Package}\n' 2>/dev/null | sed -n 's/^.i //p')"); \
-[ -n "$$missing" ] || exit 0; \
-run=env; [ "$$(id -u)" = 0 ] || run="sudo -n env"; \
-run="$$run DEBIAN_FRONTEND=noninteractive"; \
-echo installing $$missing; \
-$$run apt-get update -qq 9<&-; \
-$$run apt-get install -qq -y --no-install-recommends $$missing \
-    </dev/null >/dev/null 9<&- || { \
-echo "make $@: install as root:" $$missing >&2; exit 1; }
-endef
-
 # Get no compiler in place of one that the user has chosen.
 deps-gcc:
-	@[ "$(CC)" != gcc ] || { $(IS_CURRENT); } || tests/get-gcc $(GCC_VERSION)
-deps-named:
-	$(call install_packages,$(PACKAGES))
-
-deps deps-quick deps-check deps-deb deps-long deps-lint: deps-gcc
-deps:
-	$(call install_packages,$(DEPS))
-deps-quick:
-	$(call install_packages,$(QUICK_DEPS))
-deps-check:
-	$(call install_packages,$(CHECK_DEPS))
-deps-deb:
-	$(call install_packages,$(DEB_DEPS))
+	@[ "$(CC)" != gcc ] || { $(IS_CURRENT) && $(HAS_CXX); } || \
+	    tests/get-gcc $(GCC_VERSION)
+deps deps-quick deps-check deps-deb deps-long deps-lint deps-static: deps-gcc
 deps-long: deps-long-debian deps-long-conda
-deps-long-debian:
-	@tests/fetch debian $(UNPACKED_DEPS)
-	$(call install_packages,$(LONG_DEPS) $$(cat .build/debian-root/libraries))
-	@tests/fetch npm
-deps-long-conda:
-	@tests/fetch conda $(CONDA_DEPS)
-	@tests/fetch conda-kafka $(CONDA_KAFKA_DEPS)
-
-# The linters for Go and JavaScript are large, so install each only if a file
-# needs it.  go vet also needs the source of etcd's client.
-NEW = $(shell git ls-files -co --exclude-standard '*.go' '*.js' | \
-	grep -vxFf tests/lint-exempt.txt)
-deps-lint:
-	$(call install_packages,$(LINT_DEPS) $(if $(filter %.go,$(NEW)),golang-go))
-	@$(if $(filter %.js,$(NEW)),tests/fetch npm-lint)
-	@$(if $(filter %.go,$(NEW)),! command -v apt-get >/dev/null || \
-	    tests/fetch debian-go $(GO_CLIENT))
-
-deps-clang:
-	$(call install_packages,$(DEPS) check libsubunit-dev clang-$(CLANG_VERSION) \
-	    llvm-$(CLANG_VERSION) libclang-rt-$(CLANG_VERSION)-dev)
+PACKAGE_SETS = deps $(addprefix deps-,quick check deb lint static clang named \
+	long-debian long-conda)
+.PHONY: deps-gcc deps-long $(PACKAGE_SETS)
+# Only the command line of make can replace the script's list DEPS.
+$(PACKAGE_SETS):
+	@$(if $(findstring command,$(origin DEPS)),,unset DEPS;) \
+	    CC="$(CC) $(CPPFLAGS)" tests/install-packages $@ $(PACKAGES)
 
 # With `make -j deps install`, the build must wait for the packages.
 $(B)/flags $(B)/commit: | $(filter deps deps-%,$(MAKECMDGOALS))
@@ -695,7 +617,7 @@ lint: deps-lint
 	@RAFTKIT_BUILD=$(B) tests/lint
 
 format:
-	clang-format -i $$(git ls-files -co --exclude-standard -- '*.c' '*.h')
+	clang-format -i $$(git ls-files -co --exclude-standard -- '*.[ch]' '*.cc')
 
 demo: deps
 	@+$(MAKE) --no-print-directory all

@@ -20,7 +20,6 @@
 #include "raftd/kafka/coordinator/assignors.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/coordinator/partition_owners.h"
-#include "raftd/kafka/coordinator/topic_pattern.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/protocol/pattern.h"
 
@@ -228,8 +227,8 @@ check_subscription(struct request *r, struct heartbeat *h, const char **why)
 	}
 	if (h->join.pattern.len == 0)
 		return KAFKA_NONE;
-	pattern = pattern_new(
-	    h->join.pattern, TOPIC_PATTERN_LEN_MAX, h->pattern_error);
+	pattern = pattern_new(h->join.pattern.p, h->join.pattern.len,
+	    PATTERN_ASCII, h->pattern_error);
 	if (pattern == NULL) {
 		*why = h->pattern_error;
 		return KAFKA_INVALID_PATTERN;

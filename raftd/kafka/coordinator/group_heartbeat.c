@@ -5,7 +5,6 @@
 
 #include "raftd/kafka/coordinator/group_parts.h"
 #include "raftd/kafka/coordinator/partition_owners.h"
-#include "raftd/kafka/coordinator/topic_pattern.h"
 #include "raftd/kafka/protocol/kafka_types.h"
 
 #define REPORT_WAIT_MS 1000 /* see needs_report() */
@@ -198,12 +197,6 @@ subscribe_member(struct consumer_groups *gs, struct group *g, struct member *m,
 	if (m->subscription->is_too_large) {
 		*why = "the subscribed topics have too many partitions";
 		return KAFKA_GROUP_MAX_SIZE;
-	}
-	if (m->subscription->pattern != NULL &&
-	    topic_pattern_is_too_costly(m->subscription->pattern)) {
-		*why = "the pattern needs too many steps for a topic's name: "
-		       "use only the syntax of RE2";
-		return KAFKA_INVALID_PATTERN;
 	}
 	return KAFKA_NONE;
 }

@@ -303,8 +303,7 @@ subscription_new(struct owners *o, struct mp_buf *key, struct mp_span pattern)
 	}
 	s->key = *key;
 	mp_buf_init(key);
-	s->bytes = s->key.len +
-		   (s->pattern != NULL ? topic_pattern_size(s->pattern) : 0);
+	s->bytes = s->key.len + pattern.len;
 	*o->bytes += s->bytes;
 	o->version = 0;
 	TAILQ_FOREACH (next, &o->subscriptions, link) {
@@ -388,16 +387,15 @@ resolve(struct owners *o, struct subscription *s, const struct topic_catalog *c,
     int64_t *budget)
 {
 	struct kt_reader key = kt_reader(consumer_groups_text(&s->key));
-	const struct mp_span who = kt_text(&key);
 	int32_t names;
 
-	if (*budget <= 0 ||
-	    (s->pattern != NULL &&
-		!topic_pattern_search(s->pattern, c, who, budget)))
+	if (*budget <= 0 || (s->pattern != NULL &&
+				!topic_pattern_search(s->pattern, c, budget)))
 		return false;
 	for (uint32_t i = 0; i < o->topics; i++)
 		set_subscriber(o->topic[i], s, false);
 	s->is_too_large = false;
+	(void)kt_text(&key); /* client */
 	(void)kt_text(&key); /* pattern */
 	names = kt_count(&key, 2);
 	for (int32_t i = 0; i < names; i++)

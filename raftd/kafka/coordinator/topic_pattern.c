@@ -8,27 +8,30 @@
 
 #include "raftd/kafka/protocol/pattern.h"
 
-#define STEPS_PER_UNIT 1000
+#define STEPS_PER_UNIT 2000
 
 struct topic_pattern {
-	struct pattern *compiled;
 	uint64_t era;	 /* of the catalog */
 	uint32_t tested; /* the entries before this index */
 	uint8_t *bits;	 /* one for each entry */
 	size_t bits_len;
-	bool is_too_costly;
+	size_t len;
+	uint8_t text[];
 };
 
 struct topic_pattern *
 topic_pattern_new(struct mp_span text)
 {
-	struct topic_pattern *p = calloc(1, sizeof(*p));
+	char why[PATTERN_WHY_MAX];
+	struct pattern *valid =
+	    pattern_new(text.p, text.len, PATTERN_ASCII, why);
+	struct topic_pattern *p =
+	    valid != NULL ? calloc(1, sizeof(*p) + text.len) : NULL;
 
-	if (p != NULL && (p->compiled = pattern_new(
-			      text, TOPIC_PATTERN_LEN_MAX, NULL)) != NULL)
-		return p;
-	free(p);
-	return NULL;
+	pattern_free(valid);
+	if (p != NULL)
+		memcpy(p->text, text.p, p->len = text.len);
+	return p;
 }
 
 void
@@ -36,15 +39,8 @@ topic_pattern_free(struct topic_pattern *p)
 {
 	if (p == NULL)
 		return;
-	pattern_free(p->compiled);
 	free(p->bits);
 	free(p);
-}
-
-size_t
-topic_pattern_size(const struct topic_pattern *p)
-{
-	return pattern_size(p->compiled);
 }
 
 static bool
@@ -65,9 +61,12 @@ make_room(struct topic_pattern *p, uint32_t count)
 }
 
 bool
-topic_pattern_search(struct topic_pattern *p, const struct topic_catalog *c,
-    struct mp_span who, int64_t *budget)
+topic_pattern_search(
+    struct topic_pattern *p, const struct topic_catalog *c, int64_t *budget)
 {
+	char why[PATTERN_WHY_MAX];
+	struct pattern *compiled;
+
 	if (p->era != c->era) {
 		p->era = c->era;
 		p->tested = 0;
@@ -75,17 +74,20 @@ topic_pattern_search(struct topic_pattern *p, const struct topic_catalog *c,
 	}
 	if (!make_room(p, c->count))
 		return false;
+	if (p->tested == c->count)
+		return true;
+	compiled = pattern_new(p->text, p->len, PATTERN_ASCII, why);
 	for (; *budget > 0 && p->tested < c->count; p->tested++) {
-		const struct catalog_entry *e = c->entry[p->tested];
-		size_t steps = 0;
+		const struct mp_span name = c->entry[p->tested]->name;
+		const size_t steps = pattern_match_steps(compiled, name.len);
 
-		if (pattern_matches(p->compiled, e->name, &steps))
+		if (pattern_matches(compiled, name.p, name.len))
 			p->bits[p->tested / 8] |= 1u << p->tested % 8;
-		else if (pattern_has_given_up(p->compiled) && e->id != 0 &&
-			 catalog_allows(c, who, e))
-			p->is_too_costly = true;
 		*budget -= (int64_t)(1 + steps / STEPS_PER_UNIT);
 	}
+	/* Pay last, or a large pattern would leave nothing for the names. */
+	*budget -= (int64_t)(pattern_compile_steps(compiled) / STEPS_PER_UNIT);
+	pattern_free(compiled);
 	return p->tested == c->count;
 }
 
@@ -93,10 +95,4 @@ bool
 topic_pattern_has(const struct topic_pattern *p, uint32_t index)
 {
 	return index < p->tested && (p->bits[index / 8] >> index % 8 & 1) != 0;
-}
-
-bool
-topic_pattern_is_too_costly(const struct topic_pattern *p)
-{
-	return p->is_too_costly;
 }

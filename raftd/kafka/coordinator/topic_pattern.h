@@ -2,7 +2,9 @@
  * topic_pattern.h - find the topics whose whole names match a pattern.
  *
  * The syntax is that of pattern.h.  A search pauses when it has used the
- * caller's budget.  An ordinary name costs one unit of the budget.
+ * caller's budget.  An ordinary name costs one unit of the budget.  Each search
+ * with new names compiles the pattern again, because thousands of compiled
+ * patterns would need too much memory.
  */
 #ifndef RAFTD_KAFKA_COORDINATOR_TOPIC_PATTERN_H
 #define RAFTD_KAFKA_COORDINATOR_TOPIC_PATTERN_H
@@ -12,23 +14,14 @@
 
 #include "raftd/kafka/coordinator/topic_catalog.h"
 
-#define TOPIC_PATTERN_LEN_MAX 4096
-
 struct topic_pattern;
 
 /* Return NULL if the pattern is invalid or too long, or if out of memory. */
 struct topic_pattern *topic_pattern_new(struct mp_span text);
 void topic_pattern_free(struct topic_pattern *);
-/* Return the memory that the compiled pattern uses. */
-size_t topic_pattern_size(const struct topic_pattern *);
 /* Test the new names, and return true if the search has ended. */
-bool topic_pattern_search(struct topic_pattern *, const struct topic_catalog *,
-    struct mp_span who, int64_t *budget);
-/*
- * Return true if the search has given up on a topic that `who` may read.  This
- * cannot happen with the syntax of RE2.
- */
-bool topic_pattern_is_too_costly(const struct topic_pattern *);
+bool topic_pattern_search(
+    struct topic_pattern *, const struct topic_catalog *, int64_t *budget);
 /* Return true if the entry with this index has matched. */
 bool topic_pattern_has(const struct topic_pattern *, uint32_t index);
 

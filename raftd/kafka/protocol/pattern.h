@@ -1,44 +1,33 @@
 /*
  * pattern.h - regular expressions in the syntax of RE2, which Kafka uses.
  *
- * A pattern is compiled to the steps of a nondeterministic automaton.  Matching
- * follows all its paths at once, so it takes each step at most once for each
- * character, and cannot fail.  The limit of steps applies when a pattern is
- * compiled, and never depends on a name.
+ * RE2 does not backtrack: for each byte of a name, it runs each instruction of
+ * the compiled pattern at most once.  The counts of steps below are such upper
+ * bounds.  They depend only on the arguments, so the simulator can repeat them.
  *
- * PCRE2 only decides whether one character belongs to a class.  Its matchers
- * need exponential or cubic time for some patterns, and the library of RE2 has
- * no interface for C.
- *
- * Version 1.15 accepted the syntax of PCRE2, which also has lookaheads.  PCRE2
- * therefore matches a pattern that is not valid for RE2.  It backtracks, and
- * gives up on a name that needs too many steps.
+ * A compiled pattern can use some hundred KiB, so keep few of them.  RE2 ends
+ * the process if it is out of memory.
  */
 #ifndef RAFTD_KAFKA_PROTOCOL_PATTERN_H
 #define RAFTD_KAFKA_PROTOCOL_PATTERN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
-#include "raftctl/lib/wire/mp.h"
+#define PATTERN_LEN_MAX 4096
+#define PATTERN_WHY_MAX 192
 
-#define PATTERN_WHY_MAX 128
+/* For names in ASCII, a class such as \pL needs far fewer instructions. */
+enum pattern_names { PATTERN_ASCII, PATTERN_UTF8 };
 
 struct pattern;
 
-/*
- * Compile a pattern of up to len_max bytes.  Its counted repetitions may expand
- * it to twice as many steps.  After a failure, return NULL, and write the
- * reason to `why` unless that is NULL.
- */
-struct pattern *pattern_new(
-    struct mp_span text, size_t len_max, char why[PATTERN_WHY_MAX]);
+/* After a failure, return NULL, and write the reason to `why`. */
+struct pattern *pattern_new(const void *text, size_t len, enum pattern_names,
+    char why[PATTERN_WHY_MAX]);
 void pattern_free(struct pattern *);
-/* Return the memory that the pattern uses. */
-size_t pattern_size(const struct pattern *);
-/* Return true if the whole name matches.  Add the steps taken to *steps. */
-bool pattern_matches(struct pattern *, struct mp_span name, size_t *steps);
-/* Return true if the last name has needed too many steps. */
-bool pattern_has_given_up(const struct pattern *);
+/* Return true if the whole name matches. */
+bool pattern_matches(const struct pattern *, const void *name, size_t len);
+size_t pattern_match_steps(const struct pattern *, size_t name_len);
+size_t pattern_compile_steps(const struct pattern *);
 
 #endif

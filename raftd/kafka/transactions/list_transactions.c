@@ -2,21 +2,17 @@
  * list_transactions.c - ListTransactions: list the transactional IDs that this
  * server coordinates.
  */
-#define PCRE2_CODE_UNIT_WIDTH 8
-
-#include <pcre2.h>
 #include <stdlib.h>
 
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/protocol/pattern.h"
 #include "raftd/kafka/transactions/transaction_survey.h"
 
 /* Keep a pattern from blocking the other clients. */
-#define PATTERN_LEN_MAX 1024
-#define PATTERN_STEPS_MAX 50000 /* for each ID */
-#define PATTERN_HEAP_KIB 1024
+#define STEPS_PER_ID_MAX 270000 /* enough for 1024 plain characters */
 
 struct transaction_list {
 	struct survey survey; /* first member */
@@ -25,10 +21,8 @@ struct transaction_list {
 	bool has_states, has_state[SURVEY_STATES];
 	int64_t *producer; /* sorted */
 	size_t producers;
-	int64_t duration_ms; /* negative: none */
-	pcre2_code *pattern; /* or NULL */
-	pcre2_match_context *limits;
-	pcre2_match_data *match;
+	int64_t duration_ms;	 /* negative: none */
+	struct pattern *pattern; /* or NULL */
 	/* elements of the response: */
 	struct mp_buf unknown_states, listed;
 	uint32_t unknown_count, count;
@@ -82,42 +76,18 @@ read_producers(struct request *r, struct transaction_list *l)
 	qsort(l->producer, l->producers, sizeof(int64_t), compare_producers);
 }
 
-/* Compile a pattern that must match the whole ID, as in Kafka. */
-static enum kafka_error
-compile_pattern(struct transaction_list *l, struct mp_span text)
-{
-	PCRE2_SIZE at;
-	int error;
-
-	if (text.len <= PATTERN_LEN_MAX)
-		l->pattern = pcre2_compile(text.p, text.len,
-		    PCRE2_ANCHORED | PCRE2_ENDANCHORED | PCRE2_UTF |
-			PCRE2_MATCH_INVALID_UTF | PCRE2_NEVER_BACKSLASH_C,
-		    &error, &at, NULL);
-	if (l->pattern == NULL)
-		return KAFKA_INVALID_PATTERN;
-	l->limits = pcre2_match_context_create(NULL);
-	l->match = pcre2_match_data_create(1, NULL);
-	if (l->limits == NULL || l->match == NULL)
-		return KAFKA_COORDINATOR_LOADING;
-	(void)pcre2_set_match_limit(l->limits, PATTERN_STEPS_MAX);
-	(void)pcre2_set_heap_limit(l->limits, PATTERN_HEAP_KIB);
-	return KAFKA_NONE;
-}
-
 /* Set r->error if the pattern is too expensive. */
 static bool
 matches_pattern(struct request *r, struct mp_span id)
 {
 	const struct transaction_list *l = r->state;
-	const int result = l->pattern == NULL
-			       ? 0
-			       : pcre2_match(l->pattern, id.p, id.len, 0, 0,
-				     l->match, l->limits);
 
-	if (result < 0 && result != PCRE2_ERROR_NOMATCH)
-		r->error = KAFKA_INVALID_PATTERN;
-	return result >= 0;
+	if (l->pattern == NULL)
+		return true;
+	if (pattern_match_steps(l->pattern, id.len) <= STEPS_PER_ID_MAX)
+		return pattern_matches(l->pattern, id.p, id.len);
+	r->error = KAFKA_INVALID_PATTERN;
+	return false;
 }
 
 static bool
@@ -191,6 +161,7 @@ list_transactions_start(struct request *r)
 {
 	struct transaction_list *l = r->state = calloc(1, sizeof(*l));
 	struct mp_span pattern = {NULL, 0};
+	char why[PATTERN_WHY_MAX];
 
 	if (l == NULL) {
 		request_reject(r);
@@ -204,8 +175,11 @@ list_transactions_start(struct request *r)
 	if (!field_end_request(r))
 		return;
 	if (pattern.len > 0)
-		r->error = compile_pattern(l, pattern);
-	if (r->error == KAFKA_NONE)
+		l->pattern =
+		    pattern_new(pattern.p, pattern.len, PATTERN_UTF8, why);
+	if (pattern.len > 0 && l->pattern == NULL)
+		r->error = KAFKA_INVALID_PATTERN;
+	else
 		begin_list(r);
 }
 
@@ -237,9 +211,7 @@ list_transactions_release(struct request *r)
 		return;
 	survey_release(&l->survey);
 	free(l->producer);
-	pcre2_code_free(l->pattern);
-	pcre2_match_context_free(l->limits);
-	pcre2_match_data_free(l->match);
+	pattern_free(l->pattern);
 	mp_buf_release(&l->unknown_states);
 	mp_buf_release(&l->listed);
 	free(l);

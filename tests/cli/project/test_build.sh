@@ -7,7 +7,8 @@
 unset MAKEFLAGS MAKELEVEL WERROR CFLAGS
 mkdir -p "$T/tree/tests" "$T/tree/raftd" "$T/tools" && cd "$T/tree" || exit 71
 cp "$top/Makefile" .
-(cd "$top/tests" && cp layers.txt find-packages get-gcc fetch "$T/tree/tests")
+(cd "$top/tests" && cp layers.txt find-packages install-packages get-gcc fetch \
+    "$T/tree/tests")
 
 # ---- the language -----------------------------------------------------------
 
@@ -52,9 +53,7 @@ must_fail "WERROR fails again" 2 make WERROR=1 $objects/warns.o
 # Reduce `make all` to the file with the warning.
 mv Makefile real.mk
 sed "s|^all: .*|all: $objects/warns.o\\nunused: \\\\|" real.mk >Makefile
-cat >>Makefile <<'END'
-install_packages =
-END
+printf '#!/bin/sh\n' >tests/install-packages
 cp -R "$top/.ci" .
 printf '#!/bin/sh\n' >tests/lint && chmod +x tests/lint
 ok "make all accepts the warning" make all
@@ -63,6 +62,7 @@ like "make lint prints the cause" "$(cat "$T/err")" '*error:*unused*'
 must_fail "a step of CI fails" 1 .ci/step upgrade last
 like "the step prints the cause" "$(cat "$T/out" "$T/err")" '*error:*unused*'
 mv real.mk Makefile
+cp "$top/tests/install-packages" tests
 
 # ---- an older compiler ------------------------------------------------------
 
@@ -95,6 +95,11 @@ must_fail "the build stops with GCC 15" 2 \
 like "it names both versions, and where to get GCC" "$(cat "$T/err")" \
     "raftkit needs GCC 16 *'gcc' is version 15.*make deps*conda-forge*"
 is "it compiles nothing" "$(cat "$T/ran")" ""
+stub gcc 'case $* in *c++*) exit 1 ;; esac; echo gcc 16'
+must_fail "the build stops with a GCC 16 that lacks C++" 2 \
+    with_stubs $objects/good.o
+like "it says so" "$(cat "$T/err")" "*'gcc' is version 16, without C++.*"
+compiler gcc gcc 15
 compiler clang clang 21
 must_fail "the build stops with clang 21" 2 \
     with_stubs CC=clang .build/clang/raftd/good.o
@@ -117,6 +122,17 @@ like "it says where to get it" "$(cat "$T/err")" \
 is "it installs nothing" "$(cat "$T/ran")" ""
 ok "make deps needs no gcc for clang" with_stubs deps CC=clang
 is "it installs none" "$(grep -w gcc "$T/ran")" ""
+stub id 'echo 1000'
+stub sudo "echo sudo \$* >>'$T/ran'"
+with_stubs -s deps CC=clang DEPS=jq >/dev/null
+like "an ordinary user installs with sudo" "$(cat "$T/ran")" \
+    'sudo -n env * apt-get update *sudo -n env * apt-get install * jq'
+stub sudo 'exit 1'
+must_fail "make deps fails without sudo" 2 with_stubs deps CC=clang DEPS=jq
+like "it names the packages" "$(cat "$T/err")" '*install as root: jq*'
+stub id 'echo 0'
+with_stubs -s deps-check CC=clang >/dev/null
+check_deps=$(sed -n 's/.*--no-install-recommends //p' "$T/ran")
 
 # Print the compiler that runs after `make deps`.
 provided() {
@@ -145,7 +161,8 @@ fi
 
 stub apt-cache 'echo Version: 16.1.0-1'
 stub apt-get "case \$* in *gcc-16*)
-	$(command -v cp) '$stubs/new-gcc' '$stubs/gcc-16' ;; esac"
+	$(command -v cp) '$stubs/new-gcc' '$stubs/gcc-16'
+	$(command -v cp) '$stubs/new-gcc' '$stubs/g++-16' ;; esac"
 is "make deps prefers the package gcc-16" "$(provided 2>"$T/err")" new-gcc
 stub apt-cache 'exit 100'
 is "make deps prefers an installed gcc-16" "$(provided 2>"$T/err")" new-gcc
@@ -166,11 +183,10 @@ is "it names only what is missing" "$(grep ^missing "$T/err")" \
 missing: the header <absent.h> (in Debian: libabsent-dev)
 missing: the Python module absent (in Debian: python3-absent)"
 if command -v dpkg-query >/dev/null; then
-	# shellcheck disable=SC2016,SC2046
+	# shellcheck disable=SC2016,SC2046,SC2086
 	ok "find-packages finds each package that dpkg has installed" \
 	    tests/find-packages $(dpkg-query -W \
-	    -f '${db:Status-Abbrev}${Package}\n' $(make -s words \
-	    --eval 'words: ; @echo $(CHECK_DEPS) $(LINT_DEPS)') 2>/dev/null |
+	    -f '${db:Status-Abbrev}${Package}\n' $check_deps 2>/dev/null |
 	    sed -n 's/^.i //p')
 fi
 

@@ -94,7 +94,7 @@ is "make uninstall leaves only a library with another interface" \
 # tests/release/install builds the real package.
 mkdir tree stubs
 (cd "$top" && cp -R --parents Makefile LICENSE README.md .debian bin/raftlab \
-    tests/layers.txt "$T/tree")
+    tests/layers.txt tests/install-packages "$T/tree")
 (cd tree && mkdir man raftd raftctl raftwal raftsnap loadgen faults &&
     git init -q . && git -c user.name=test -c user.email=test@example.org \
     -c commit.gpgsign=false commit -q --allow-empty -m release) 2>/dev/null

@@ -401,7 +401,8 @@ def filters():
     check([ids(pattern=p) for p in (r"\w+-i.*", "filter", "x|.*busy", "")],
           [["idle"], [], ["busy"], ["busy", "idle"]])
     Producer("filter-" + "a" * 60)
-    for pattern in "(", r"filter-(a+)+\d":
+    check(ids(pattern=r"filter-(a+)+\d"), [])
+    for pattern in "(", "(?!x).*", "(abcdefghij){1000}":
         expect(idle.call("ListTransactions", pattern=pattern), error=PATTERN,
                states=[])
     expect(idle.call("DescribeTransactions", ids=["none", "", busy.name]),

@@ -132,11 +132,11 @@ def patterns():
     until(lambda: a.beat(pattern=r"^([a-z0-9]+[-._]?)+\.[\w-.]+") == [])
     raw.create(c, "inventory-service-retries", "x" * 249, "orders.eu-west")
     until(lambda: a.beat() == [0])
-    until(lambda: a.beat(pattern=r"(?!x)(?!inv)(\w+)*\.eu.*") == [0])
-    slow = Member(c, "slow", names=[], pattern="(?!y)(x+x+)+[yz]")
-    until(lambda: slow.send()["error"] == PATTERN)
-    expect(a.send(pattern="a(?!b"), error=PATTERN, message=(
-        "the pattern is invalid after 3 bytes: invalid or unsupported group"))
+    until(lambda: a.beat(pattern="(x+x+)+[yz]") == [])
+    until(lambda: a.beat(pattern=r"(?<area>\w+)*\.eu.*") == [0])
+    expect(a.send(pattern="a(?!b)"), error=PATTERN, message=(
+        "the pattern must have the syntax of RE2, without lookarounds and "
+        "backreferences: invalid perl operator: (?!"))
 
 
 def replaced():

@@ -453,10 +453,10 @@ START_TEST(test_pattern_search_keeps_its_budget)
 		memset(name, 'x', 50);
 		set_topic(name, 2, 1);
 	}
-	ck_assert(!topic_pattern_search(p, &catalog, text(""), &budget));
-	ck_assert_int_eq(budget, 0);
+	ck_assert(!topic_pattern_search(p, &catalog, &budget));
+	ck_assert_int_le(budget, 0);
 	budget = INT32_MAX;
-	ck_assert(topic_pattern_search(p, &catalog, text(""), &budget));
+	ck_assert(topic_pattern_search(p, &catalog, &budget));
 	ck_assert(
 	    topic_pattern_has(p, 1 + 97) && !topic_pattern_has(p, 1 + 98));
 	topic_pattern_free(p);
@@ -482,7 +482,23 @@ START_TEST(test_pattern_pays_for_the_characters_of_a_repeat)
 	int64_t budget = GROUPS_TICK_BUDGET;
 
 	add_names(100, 249);
-	ck_assert(!topic_pattern_search(p, &catalog, text(""), &budget));
+	ck_assert(!topic_pattern_search(p, &catalog, &budget));
+	topic_pattern_free(p);
+}
+END_TEST
+
+/* The pattern is small when compiled, but takes long to parse. */
+START_TEST(test_pattern_pays_for_its_compilation)
+{
+	struct topic_pattern *p = topic_pattern_new(text("(x{1000}){0}"));
+	int64_t budget = 20;
+
+	add_names(10, 5);
+	ck_assert(topic_pattern_search(p, &catalog, &budget));
+	ck_assert_int_lt(budget, 0);
+	budget = 1;
+	ck_assert(topic_pattern_search(p, &catalog, &budget));
+	ck_assert_int_eq(budget, 1);
 	topic_pattern_free(p);
 }
 END_TEST
@@ -642,6 +658,7 @@ main(void)
 	    t, test_only_a_successor_starts_at_offset_zero, 0, 3);
 	tcase_add_test(t, test_names_without_a_successor_are_limited);
 	tcase_add_test(t, test_pattern_search_keeps_its_budget);
+	tcase_add_test(t, test_pattern_pays_for_its_compilation);
 	tcase_add_test(t, test_pattern_pays_for_the_characters_of_a_repeat);
 	tcase_add_test(t, test_groups_share_the_budget_of_a_tick);
 	tcase_add_test(

@@ -7,7 +7,6 @@
 #include "raftd/kafka/protocol/pattern.h"
 #include "tests/common/suite.h"
 
-#define LEN_MAX 4096
 #define COUNT(array) ((int)(sizeof(array) / sizeof((array)[0])))
 
 static const struct example {
@@ -43,106 +42,114 @@ static const struct example {
     {"a\\b.b\\Bc", "a-bc", "aabc"},
     {"(?m)a$\\s^b", "a\nb", "a b"},
     {"a?\\A^b$\\z\\n?", "b", "b\n"},
-};
-
-/* Version 1.15 accepted these, although RE2 does not. */
-static const struct example only_pcre2[] = {
-    {"(?!_).*", "a", "_a"},
-    {"(?=a).", "a", "b"},
-    {".(?<=a)b", "ab", "bb"},
-    {"a*+b", "aab", "aa"},
-    {"(?x) a b", "ab", "a b"},
-    {"(?<n>.)\\k<n>\\Z", "aa", "ab"},
-    {"a{0,1001}", "aa", "b"},
-    {"(a{1000}){9}|b", "b", "a"},
+    {"[\\pL\\d]{1,2}", "a1", "a-"},
+    {"a\\x{100}?\303\251?", "a", "b"},
+    /* extensions of PCRE2 */
+    {"(?<n>a)(?'m'b)(?<n>c)\\Z", "abc", "ab"},
+    {"a(?#one)b", "ab", "aoneb"},
+    {"(?x) a [ ] \\  b # one\n c", "a  bc", "abc"},
+    {"[(?<n>]+", "<n>", ":"},
+    {"[][:alpha:](?<n>]+", "<>", ":"},
+    {"\\Q(?<n>\\Z\\E", "(?<n>\\Z", "(?:\\z"},
+    {"\\(?<n>\\\\Z", "<n>\\Z", ":\\z"},
 };
 
 static const char *const invalid[] = {"(", ")", "[a", "[]", "[b-a]", "[a-\\d]",
-    "[[:foo:]]", "\\p{Foo}", "\\p{L", "*", "a|+", "a**", "a{2,1}",
-    "a{99999999999}", "\\", "\\1", "\\8", "\\x{110000}", "\\C", "(?P<>a)",
-    "\377"};
+    "[[:foo:]]", "\\p{Foo}", "\\p{L", "*", "a|+", "a**", "a{2,1}", "\\", "\\1",
+    "\\8", "\\x{110000}", "(?P<>a)", "\377", "(?#a", "a{1001}",
+    /* These need backtracking. */
+    "(?!_).*", "(?=a).", ".(?<=a)b", ".(?<!a)b", "a*+b", "(?>a)",
+    "(?<n>.)\\k<n>"};
 
-static struct mp_span
-text(const char *s)
+static struct pattern *
+compile(const char *text, enum pattern_names names, char why[PATTERN_WHY_MAX])
 {
-	return mp_span(s, strlen(s));
+	return pattern_new(text, strlen(text), names, why);
+}
+
+static bool
+is_ascii(const char *s)
+{
+	while (*s != '\0' && (unsigned char)*s < 0x80)
+		s++;
+	return *s == '\0';
 }
 
 static void
-check_example(const struct example *e)
+check_example(const struct example *e, enum pattern_names names)
 {
-	struct pattern *p = pattern_new(text(e->pattern), LEN_MAX, NULL);
-	size_t steps = 0;
+	char why[PATTERN_WHY_MAX];
+	struct pattern *p = compile(e->pattern, names, why);
 
-	ck_assert_ptr_nonnull(p);
-	ck_assert(pattern_matches(p, text(e->name), &steps));
-	ck_assert(!pattern_matches(p, text(e->other), &steps));
-	ck_assert(!pattern_has_given_up(p));
+	ck_assert_msg(p != NULL, "%s", why);
+	ck_assert(pattern_matches(p, e->name, strlen(e->name)));
+	ck_assert(!pattern_matches(p, e->other, strlen(e->other)));
 	pattern_free(p);
 }
 
 START_TEST(test_only_the_right_name_matches)
 {
-	check_example(&examples[_i]);
-}
-END_TEST
-
-START_TEST(test_released_syntax_still_matches)
-{
-	check_example(&only_pcre2[_i]);
-}
-END_TEST
-
-START_TEST(test_backtracking_gives_up_on_one_name)
-{
-	struct pattern *p =
-	    pattern_new(text("(?!a)(x+x+)+[yz]"), LEN_MAX, NULL);
-	char name[249];
-	size_t steps = 0;
-
-	memset(name, 'x', sizeof(name));
-	ck_assert(!pattern_matches(p, mp_span(name, sizeof(name)), &steps));
-	ck_assert(pattern_has_given_up(p));
-	ck_assert(pattern_matches(p, text("xxy"), &steps));
-	pattern_free(p);
+	check_example(&examples[_i], PATTERN_UTF8);
+	if (is_ascii(examples[_i].name))
+		check_example(&examples[_i], PATTERN_ASCII);
 }
 END_TEST
 
 START_TEST(test_invalid_pattern_is_refused)
 {
-	ck_assert_ptr_null(pattern_new(text(invalid[_i]), LEN_MAX, NULL));
+	char why[PATTERN_WHY_MAX];
+
+	ck_assert_ptr_null(compile(invalid[_i], PATTERN_ASCII, why));
+	ck_assert_ptr_nonnull(strstr(why, "syntax of RE2"));
+	ck_assert_ptr_null(compile(invalid[_i], PATTERN_UTF8, why));
 }
 END_TEST
 
-START_TEST(test_longest_pattern_fits)
+/* Return true if a pattern of `count` copies of the part is accepted. */
+static bool
+accepts(const char *part, size_t count, enum pattern_names names)
 {
-	char all[LEN_MAX + 1], why[PATTERN_WHY_MAX];
+	char all[2 * PATTERN_LEN_MAX], why[PATTERN_WHY_MAX], *end = all;
 	struct pattern *p;
 
-	memset(all, '|', sizeof(all));
-	p = pattern_new(mp_span(all, LEN_MAX), LEN_MAX, why);
-	ck_assert_ptr_nonnull(p);
+	for (size_t i = 0; i < count; i++)
+		end = stpcpy(end, part);
+	p = compile(all, names, why);
 	pattern_free(p);
-	ck_assert_ptr_null(
-	    pattern_new(mp_span(all, sizeof(all)), LEN_MAX, why));
-	ck_assert_str_eq(
-	    why, "the pattern is invalid after 4096 bytes: too long");
-	memset(all, '(', sizeof(all));
-	ck_assert_ptr_null(pattern_new(mp_span(all, LEN_MAX), LEN_MAX, why));
-	ck_assert_ptr_nonnull(strstr(why, "too many nested groups"));
+	return p != NULL;
+}
+
+START_TEST(test_patterns_have_limits)
+{
+	ck_assert(accepts("|", PATTERN_LEN_MAX, PATTERN_ASCII));
+	ck_assert(accepts(".", PATTERN_LEN_MAX, PATTERN_ASCII));
+	ck_assert(!accepts("|", PATTERN_LEN_MAX + 1, PATTERN_ASCII));
+	/* work of the parser */
+	ck_assert(accepts("a{1000}", 8, PATTERN_ASCII));
+	ck_assert(!accepts("(\\d{0,1000}){0}", 13, PATTERN_ASCII));
+	ck_assert(accepts("\\x{1000}", 100, PATTERN_UTF8));
+	ck_assert(accepts("\\pL|", 40, PATTERN_UTF8));
+	ck_assert(!accepts("\\pL|", 50, PATTERN_UTF8));
+	/* instructions */
+	ck_assert(!accepts("(.*){1000}", 4, PATTERN_ASCII));
+	ck_assert(
+	    !accepts("(abcdefghijklmnopqrstuvwxyz){1000}", 1, PATTERN_ASCII));
+	ck_assert(accepts("\\pL{1,249}", 1, PATTERN_ASCII));
+	ck_assert(!accepts("\\pL{1,249}", 1, PATTERN_UTF8));
 }
 END_TEST
 
+/* A matcher that backtracks would never finish this test. */
 START_TEST(test_steps_grow_with_the_name)
 {
-	struct pattern *p = pattern_new(text("(x+x+)+[yz]"), LEN_MAX, NULL);
-	char name[249];
-	size_t steps = 0;
+	char name[249], why[PATTERN_WHY_MAX];
+	struct pattern *p = compile("(x+x+)+[yz]", PATTERN_ASCII, why);
 
 	memset(name, 'x', sizeof(name));
-	ck_assert(!pattern_matches(p, mp_span(name, sizeof(name)), &steps));
-	ck_assert_uint_gt(steps, sizeof(name));
-	ck_assert_uint_lt(steps, 10 * sizeof(name));
+	ck_assert(!pattern_matches(p, name, sizeof(name)));
+	ck_assert_uint_gt(pattern_match_steps(p, sizeof(name)), sizeof(name));
+	ck_assert_uint_lt(
+	    pattern_match_steps(p, sizeof(name)), 20 * sizeof(name));
 	pattern_free(p);
 }
 END_TEST
@@ -157,10 +164,7 @@ main(void)
 	    t, test_only_the_right_name_matches, 0, COUNT(examples));
 	tcase_add_loop_test(
 	    t, test_invalid_pattern_is_refused, 0, COUNT(invalid));
-	tcase_add_loop_test(
-	    t, test_released_syntax_still_matches, 0, COUNT(only_pcre2));
-	tcase_add_test(t, test_backtracking_gives_up_on_one_name);
-	tcase_add_test(t, test_longest_pattern_fits);
+	tcase_add_test(t, test_patterns_have_limits);
 	tcase_add_test(t, test_steps_grow_with_the_name);
 	suite_add_tcase(s, t);
 	return run_suite(s);
