@@ -28,6 +28,7 @@
 
 #include "faults/queue.h"
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/splitmix.h"
 
 /* maximum number of held packets; further packets pass immediately */
 #define HELD_MAX 65536
@@ -74,21 +75,10 @@ note_signal(int number)
 		got_term = 1;
 }
 
-/* Return the next random number, calculated with splitmix64. */
-static uint64_t
-next_random(struct holder *h)
-{
-	uint64_t z = h->seed += 0x9e3779b97f4a7c15;
-
-	z = (z ^ z >> 30) * 0xbf58476d1ce4e5b9;
-	z = (z ^ z >> 27) * 0x94d049bb133111eb;
-	return z ^ z >> 31;
-}
-
 static bool
 is_chosen(struct holder *h, uint32_t ppm)
 {
-	return ppm != 0 && next_random(h) % 1000000 < ppm;
+	return ppm != 0 && splitmix_next(&h->seed) % 1000000 < ppm;
 }
 
 /* ---- heap, ordered by time and arrival --------------------------------- */
@@ -185,8 +175,8 @@ corrupt_packet(struct holder *h, unsigned char *p, size_t len)
 	if (ip_len < sizeof(struct iphdr) || head >= len)
 		return false;
 	data = len - head;
-	at = head + next_random(h) % data;
-	p[at] ^= (unsigned char)(1 + next_random(h) % 255);
+	at = head + splitmix_next(&h->seed) % data;
+	p[at] ^= (unsigned char)(1 + splitmix_next(&h->seed) % 255);
 	p[sum_at] = p[sum_at + 1] = 0;
 	/* pseudo header: addresses, protocol, length */
 	sum = add_words(0, p + 12, 8) + p[9] + (uint32_t)(len - ip_len);
@@ -220,7 +210,7 @@ release_time(struct holder *h, unsigned from, unsigned to, size_t len)
 	uint64_t now = mono_ns(), at = now + l->delay_us * 1000;
 
 	if (l->jitter_us > 0)
-		at += next_random(h) % (2 * l->jitter_us * 1000) -
+		at += splitmix_next(&h->seed) % (2 * l->jitter_us * 1000) -
 		      l->jitter_us * 1000;
 	if (l->rate_bits > 0) {
 		uint64_t *idle = &h->free_ns[from][to];

@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/address.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/units.h"
 
@@ -78,9 +79,10 @@ out:
 static int
 read_address(struct lab *lab, char *line)
 {
-	char *peer = strchr(line, '\t'), *client, *colon;
+	char *peer = strchr(line, '\t'), *client;
 	struct lab_server *s;
-	uint64_t id, port;
+	struct address a;
+	uint64_t id;
 
 	if (peer == NULL || (client = strchr(peer + 1, '\t')) == NULL)
 		return -EBADMSG;
@@ -93,15 +95,13 @@ read_address(struct lab *lab, char *line)
 		return -EBADMSG;
 	s = &lab->server[id];
 	(void)snprintf(s->client, sizeof(s->client), "%s", client);
-	if (strncmp(peer, "unix:", 5) == 0 || *peer == '/')
+	if (address_path(peer) != NULL)
 		return 0;
-	colon = strrchr(peer, ':');
-	if (colon == NULL || (size_t)(colon - peer) >= sizeof(s->host) ||
-	    units_u64(colon + 1, &port) < 0 || port == 0 || port > UINT16_MAX)
+	if (address_parse(peer, &a, NULL) < 0 || a.port == 0 ||
+	    strlen(a.host) >= sizeof(s->host))
 		return -EBADMSG;
-	*colon = '\0';
-	(void)snprintf(s->host, sizeof(s->host), "%s", peer);
-	s->port = (unsigned)port;
+	memcpy(s->host, a.host, sizeof(s->host));
+	s->port = a.port;
 	return 0;
 }
 

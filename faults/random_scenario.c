@@ -13,6 +13,7 @@
 
 #include "faults/lab.h"
 #include "faults/plan.h"
+#include "raftctl/lib/base/splitmix.h"
 #include "raftctl/lib/base/units.h"
 
 #define WINDOW_MIN_MS 1000u
@@ -87,20 +88,10 @@ nemesis_kinds(
 			  : 0;
 }
 
-static uint64_t
-next_random(uint64_t *seed)
-{
-	uint64_t z = *seed += 0x9e3779b97f4a7c15;
-
-	z = (z ^ z >> 30) * 0xbf58476d1ce4e5b9;
-	z = (z ^ z >> 27) * 0x94d049bb133111eb;
-	return z ^ z >> 31;
-}
-
 static unsigned
 random_between(uint64_t *seed, unsigned least, unsigned most)
 {
-	return least + (unsigned)(next_random(seed) % (most - least + 1));
+	return least + (unsigned)(splitmix_next(seed) % (most - least + 1));
 }
 
 __attribute__((format(printf, 2, 3))) static void
@@ -163,7 +154,7 @@ shuffle_servers(
 
 	memcpy(order, r->id, n * sizeof(order[0]));
 	for (unsigned i = n; i > 1; i--) {
-		unsigned j = (unsigned)(next_random(seed) % i),
+		unsigned j = (unsigned)(splitmix_next(seed) % i),
 			 t = order[i - 1];
 
 		order[i - 1] = order[j];
@@ -284,7 +275,7 @@ nemesis_plan(struct plan *p, const struct nemesis *n)
 	p->count = 0;
 	init_servers(&server_list, n);
 	while (p->count < PLAN_ACTIONS_MAX && misses < 10000) {
-		const char *kind = n->kinds[next_random(&seed) % kinds];
+		const char *kind = n->kinds[splitmix_next(&seed) % kinds];
 		struct action a = {0};
 
 		if (!is_possible(kind, &server_list)) {

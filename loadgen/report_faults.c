@@ -9,6 +9,7 @@
 
 #include "loadgen/draw.h"
 #include "loadgen/judge/explain/html.h"
+#include "raftctl/lib/base/json_member.h"
 
 #define ROW_HEIGHT 30	 /* in SVG units */
 #define NAME_LEN_MAX 24	 /* bytes of a kind or a detail in a label */
@@ -45,14 +46,6 @@ report_next_span(const struct report *r, const json_t *run, unsigned *i,
 	return false;
 }
 
-static const char *
-get_text(const json_t *fault, const char *key)
-{
-	const char *text = json_string_value(json_object_get(fault, key));
-
-	return text != NULL ? text : "";
-}
-
 static void
 put_short(FILE *out, const char *text)
 {
@@ -71,9 +64,9 @@ get_separator(const char *detail)
 void
 report_format_fault(const json_t *fault, char *text, size_t size)
 {
-	const char *detail = get_text(fault, "detail");
+	const char *detail = json_member_text(fault, "detail");
 
-	(void)snprintf(text, size, "%s%s%s", get_text(fault, "kind"),
+	(void)snprintf(text, size, "%s%s%s", json_member_text(fault, "kind"),
 	    get_separator(detail), detail);
 }
 
@@ -81,9 +74,9 @@ report_format_fault(const json_t *fault, char *text, size_t size)
 static void
 put_name(FILE *out, const json_t *fault)
 {
-	const char *detail = get_text(fault, "detail");
+	const char *detail = json_member_text(fault, "detail");
 
-	put_short(out, get_text(fault, "kind"));
+	put_short(out, json_member_text(fault, "kind"));
 	fputs(get_separator(detail), out);
 	put_short(out, detail);
 }
@@ -124,9 +117,10 @@ struct rows {
 static bool
 is_same_row(const struct rows *g, const json_t *a, const json_t *b)
 {
-	return strcmp(get_text(a, "kind"), get_text(b, "kind")) == 0 &&
-	       (!g->by_detail ||
-		   strcmp(get_text(a, "detail"), get_text(b, "detail")) == 0);
+	return strcmp(json_member_text(a, "kind"),
+		   json_member_text(b, "kind")) == 0 &&
+	       (!g->by_detail || strcmp(json_member_text(a, "detail"),
+				     json_member_text(b, "detail")) == 0);
 }
 
 /* Find the next fault that is the first of its row. */
@@ -179,7 +173,7 @@ draw_row(FILE *out, const struct rows *g, const struct report_span *first,
 	if (count == 1 || g->by_detail)
 		put_name(out, first->fault);
 	else
-		put_short(out, get_text(first->fault, "kind"));
+		put_short(out, json_member_text(first->fault, "kind"));
 	if (count > 1)
 		fprintf(out, " (%u times)", count);
 	fputs("</text>\n", out);
@@ -251,9 +245,9 @@ put_fault_row(FILE *out, const json_t *run, const struct report_span *s)
 	    report_sum_outages(run, s->since, s->until);
 
 	fputs("<tr><td>", out);
-	html_cstr(out, get_text(s->fault, "kind"));
+	html_cstr(out, json_member_text(s->fault, "kind"));
 	fputs("</td><td>", out);
-	html_cstr(out, get_text(s->fault, "detail"));
+	html_cstr(out, json_member_text(s->fault, "detail"));
 	fprintf(out,
 	    "</td><td>%.1f</td><td>%.1f</td><td%s>%.0f</td><td>%.0f</td></"
 	    "tr>\n",

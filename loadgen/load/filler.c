@@ -6,19 +6,17 @@
 #include <endian.h>
 #include <string.h>
 
+#include "raftctl/lib/base/splitmix.h"
+
 #define WORD sizeof(uint64_t)
 
-/*
- * Return the i-th word of the filler: the splitmix64 hash of `number` and `i`.
- */
+/* Return the i-th word of the filler. */
 static uint64_t
 filler_word(uint64_t number, uint64_t i)
 {
-	uint64_t z = number * 0x9e3779b97f4a7c15u + i * 0xd1342543de82ef95u;
+	uint64_t z = number * SPLITMIX_STEP + i * 0xd1342543de82ef95u;
 
-	z = (z ^ z >> 30) * 0xbf58476d1ce4e5b9u;
-	z = (z ^ z >> 27) * 0x94d049bb133111ebu;
-	return htole64(z ^ z >> 31);
+	return htole64(splitmix_hash(z));
 }
 
 void

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/splitmix.h"
 #include "raftctl/lib/base/units.h"
 
 #define SHARE_MAX 1000000u
@@ -182,17 +183,6 @@ work_parse_preset(const char *text, struct work_options *o, struct errtext *et)
 	return errtext(et, -EINVAL, "no such preset: '%s'", text);
 }
 
-/* Return the next splitmix64 number.  These numbers seed the main generator. */
-static uint64_t
-splitmix64(uint64_t *x)
-{
-	uint64_t z = *x += 0x9e3779b97f4a7c15u;
-
-	z = (z ^ z >> 30) * 0xbf58476d1ce4e5b9u;
-	z = (z ^ z >> 27) * 0x94d049bb133111ebu;
-	return z ^ z >> 31;
-}
-
 static uint64_t
 rotate_left(uint64_t x, unsigned k)
 {
@@ -254,7 +244,7 @@ work_init(struct work *w, const struct work_options *o)
 	w->opt = *o;
 	w->keys = n;
 	for (i = 0; i < 4; i++)
-		w->rng[i] = splitmix64(&seed);
+		w->rng[i] = splitmix_next(&seed);
 	for (i = 0; i < WORK_OPS; i++)
 		w->total += o->share[i];
 	assert(w->total > 0);

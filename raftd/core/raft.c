@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "raftctl/lib/base/splitmix.h"
 #include "raftd/core/raft_internal.h"
 
 const char *
@@ -28,17 +29,12 @@ raft_sizeof(void)
 	return sizeof(struct raft);
 }
 
-/* Return a pseudo-random number below `below`, using splitmix64. */
+/* Return a pseudo-random number below `below`. */
 uint64_t
 raft_random(struct raft *r, uint64_t below)
 {
-	uint64_t x;
+	const uint64_t x = splitmix_next(&r->random);
 
-	r->random += UINT64_C(0x9e3779b97f4a7c15);
-	x = r->random;
-	x = (x ^ x >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
-	x = (x ^ x >> 27) * UINT64_C(0x94d049bb133111eb);
-	x ^= x >> 31;
 	return below == 0 ? 0 : x % below;
 }
 

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/compare.h"
 #include "raftctl/lib/wire/guard.h"
 #include "raftd/host/boot.h"
 #include "raftd/host/disk/disk_pressure.h"
@@ -778,12 +779,6 @@ is_commit_due(struct host *h)
 	if (h->log.commit_ns == 0)
 		h->log.commit_ns = h->now.mono_ns + COMMIT_IDLE_NS;
 	return h->now.mono_ns >= h->log.commit_ns;
-}
-
-static uint64_t
-min_u64(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
 }
 
 /*

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/compare.h"
 #include "raftd/host/report/metrics.h"
 #include "raftd/server/children/group_process.h"
 #include "raftd/server/children/start_gateways.h"
@@ -435,12 +436,6 @@ set_timer(struct server *s, uint64_t at_ns, uint64_t now_ns)
 		s->timer_ns = at_ns;
 }
 
-static uint64_t
-min_ns(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 static bool
 is_quiet(struct server *s, uint64_t now_ns)
 {
@@ -491,7 +486,7 @@ exit_if_finished(struct server *s, uint64_t now_ns)
 		return now_ns;
 	}
 	if (!has_no_new_requests(s, now_ns))
-		return min_ns(s->stop_ns, s->request_ns + SERVER_SILENCE_NS);
+		return min_u64(s->stop_ns, s->request_ns + SERVER_SILENCE_NS);
 	if (!host_drained(s->host) ||
 	    (s->groups != NULL && !groups_exited(s->groups)) ||
 	    !service_is_flushed(s->service) ||
@@ -545,9 +540,9 @@ static uint64_t
 measure_disk_space(struct server *s, struct host_time t)
 {
 	const uint64_t every_ns =
-	    min_ns(SERVER_MEASURE_NS, host_measure_ns(s->host));
+	    min_u64(SERVER_MEASURE_NS, host_measure_ns(s->host));
 
-	s->measure_ns = min_ns(s->measure_ns, t.mono_ns + every_ns);
+	s->measure_ns = min_u64(s->measure_ns, t.mono_ns + every_ns);
 	if (t.mono_ns >= s->measure_ns) {
 		storage_measure_if_rested(s->storage);
 		s->measure_ns = t.mono_ns + every_ns;
@@ -651,22 +646,22 @@ run_turn(struct server *s)
 		restart_server(s);
 		t = now();
 	}
-	next = min_ns(next, stop_if_unneeded(s, t));
-	next = min_ns(next, measure_disk_space(s, t));
-	next = min_ns(next, peers_tick(s->peers, t));
-	next = min_ns(next, service_tick(s->service, t));
+	next = min_u64(next, stop_if_unneeded(s, t));
+	next = min_u64(next, measure_disk_space(s, t));
+	next = min_u64(next, peers_tick(s->peers, t));
+	next = min_u64(next, service_tick(s->service, t));
 	client_memory_tick(s->service);
 	if (s->group_process != NULL)
-		next = min_ns(next, group_health_send(&s->health, s->host,
-					s->group_process->channel, t.mono_ns));
+		next = min_u64(next, group_health_send(&s->health, s->host,
+					 s->group_process->channel, t.mono_ns));
 	if (s->groups != NULL) {
-		next = min_ns(next, groups_tick(s->groups, t));
-		next = min_ns(next, spread_policy_tick(s, t.mono_ns));
+		next = min_u64(next, groups_tick(s->groups, t));
+		next = min_u64(next, spread_policy_tick(s, t.mono_ns));
 		open_port_check(s);
 		set_share(s, groups_count(s->groups));
 	}
 	if (s->stopping)
-		next = min_ns(next, exit_if_finished(s, t.mono_ns));
+		next = min_u64(next, exit_if_finished(s, t.mono_ns));
 	s->due = next <= t.mono_ns || host_busy(s->host);
 	if (!s->due)
 		set_timer(s, next, t.mono_ns);

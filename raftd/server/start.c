@@ -17,6 +17,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/address.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/version.h"
 #include "raftctl/lib/wire/shared_reads.h"
@@ -357,24 +358,6 @@ segment_size(const struct conf *c)
 	return size < most ? size : most;
 }
 
-/*
- * Copy the address at which clients reach a listener.  They cannot connect to a
- * wildcard address, so use the host of the peer address instead.
- */
-static void
-copy_client_address(
-    char out[HOST_ADDR_MAX], const struct net_addr *listener, const char *peer)
-{
-	struct net_addr own;
-
-	if (!net_addr_is_wildcard(listener) ||
-	    net_addr_parse(peer, &own, NULL) < 0 || own.is_unix ||
-	    snprintf(out, HOST_ADDR_MAX, "%.*s:%u",
-		(int)(strrchr(peer, ':') - peer), peer,
-		listener->port) >= HOST_ADDR_MAX)
-		memcpy(out, listener->text, HOST_ADDR_MAX);
-}
-
 /* Announce a port only once, even if it has a wildcard for each family. */
 static void
 list_client_addresses(const struct server *s, struct host_options *o)
@@ -384,7 +367,9 @@ list_client_addresses(const struct server *s, struct host_options *o)
 		char *next = o->client[o->client_count];
 		unsigned at = 0;
 
-		copy_client_address(next, &s->client[i].addr, o->address);
+		memcpy(next, s->client[i].addr.text, HOST_ADDR_MAX);
+		(void)address_replace_wildcard(
+		    next, HOST_ADDR_MAX, o->address, strlen(o->address));
 		while (strcmp(o->client[at], next) != 0)
 			at++;
 		o->client_count += at == o->client_count;

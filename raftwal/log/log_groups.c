@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/compare.h"
 #include "raftwal/file/bytes.h"
 
 #define KNOWN_NOTHING UINT64_MAX /* in a damage note: last index unknown */
@@ -158,12 +159,6 @@ groups_admit(struct groups *gs, const struct record *r, uint64_t admission)
 	return positions_reserve(&l->places, r->index - l->first, ++l->entries);
 }
 
-static uint64_t
-max64(uint64_t a, uint64_t b)
-{
-	return a > b ? a : b;
-}
-
 static void
 clear_damage(struct wal_group *g, struct group_log *l)
 {
@@ -247,7 +242,7 @@ static void
 add_early_entry(
     struct wal_group *g, struct group_log *l, const struct record *r)
 {
-	l->term_max = max64(l->term_max, r->term);
+	l->term_max = max_u64(l->term_max, r->term);
 	g->last = l->floor;
 	l->last_term = r->index == l->floor ? r->term : 0;
 	check_repaired(g, l, r);
@@ -261,8 +256,8 @@ add_entry(struct wal_group *g, struct group_log *l, const struct record *r,
 
 	if (r->index < g->first)
 		return -EINVAL;
-	l->term_max = max64(l->term_max, r->term);
-	l->known = max64(l->known, r->index);
+	l->term_max = max_u64(l->term_max, r->term);
+	l->known = max_u64(l->known, r->index);
 	if (r->index - 1 > g->last || !continues_log(g, l, r)) {
 		if (r->index <= g->last) {
 			g->last = r->index - 1;
@@ -288,7 +283,7 @@ set_state(struct wal_group *g, struct group_log *l, uint64_t term,
 {
 	g->term = term;
 	g->vote = vote;
-	l->term_max = max64(l->term_max, term);
+	l->term_max = max_u64(l->term_max, term);
 	l->state_seq = sequence;
 	l->state_pos = pos;
 }
@@ -305,9 +300,9 @@ set_note(
 	l->lost_after_note = false;
 	l->note_known = known;
 	l->note_term = term;
-	l->term_max = max64(l->term_max, term);
+	l->term_max = max_u64(l->term_max, term);
 	if (known != KNOWN_NOTHING)
-		l->known = max64(l->known, known);
+		l->known = max_u64(l->known, known);
 }
 
 /*
@@ -333,7 +328,7 @@ set_start(struct wal_group *g, struct group_log *l, const struct record *r,
 
 	if (prev == UINT64_MAX)
 		return;
-	l->start_max = max64(l->start_max, prev);
+	l->start_max = max_u64(l->start_max, prev);
 	if (prev < l->floor) {
 		if (!reset)
 			return;
@@ -425,8 +420,8 @@ groups_lost_record(struct groups *gs, const struct record *r, uint64_t sequence)
 		guess_first(g, l, r->index);
 	if (!record_is_entry(r->kind) || r->index < g->first)
 		return 0;
-	l->term_max = max64(l->term_max, r->term);
-	l->known = max64(l->known, r->index);
+	l->term_max = max_u64(l->term_max, r->term);
+	l->known = max_u64(l->known, r->index);
 	/* The lost entry replaced all entries with the same or a higher
 	 * index. */
 	if (r->index <= g->last) {
@@ -447,7 +442,7 @@ groups_lost_batches(struct groups *gs, uint64_t last_sequence, bool state_lost)
 	}
 	if (state_lost) {
 		gs->lost_state = true;
-		gs->lost_state_seq = max64(gs->lost_state_seq, last_sequence);
+		gs->lost_state_seq = max_u64(gs->lost_state_seq, last_sequence);
 	}
 }
 
@@ -490,7 +485,8 @@ groups_find_damage(struct groups *gs)
 
 		g->damaged = l->hole || l->suspect || l->noted ||
 			     (gs->first_deleted && !l->started);
-		g->last_known = g->damaged ? max64(l->known, g->last) : g->last;
+		g->last_known =
+		    g->damaged ? max_u64(l->known, g->last) : g->last;
 	}
 }
 
@@ -542,7 +538,7 @@ groups_damage_note(
 	const struct group_log *l = &gs->log[i];
 	const struct wal_group *g = &gs->pub[i];
 	bool vague = l->suspect || (l->noted && l->note_known == KNOWN_NOTHING);
-	uint64_t term = max64(l->term_max, g->term);
+	uint64_t term = max_u64(l->term_max, g->term);
 
 	if (!g->damaged)
 		return false;

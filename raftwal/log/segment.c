@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/splitmix.h"
 #include "raftwal/log/wal_private.h"
 
 /*
@@ -35,13 +36,11 @@
 static uint64_t
 nonce_make(const struct wal *w, uint64_t number)
 {
-	uint64_t x = w->opt.nonce ^ w->opt.server_id * 0x9e3779b97f4a7c15u;
+	uint64_t x = w->opt.nonce ^ w->opt.server_id * SPLITMIX_STEP;
 
 	x ^= number * 0xbf58476d1ce4e5b9u + w->chain +
 	     (w->sequence << 32 | w->sequence >> 32);
-	x = (x ^ x >> 30) * 0xbf58476d1ce4e5b9u;
-	x = (x ^ x >> 27) * 0x94d049bb133111ebu;
-	return x ^ x >> 31;
+	return splitmix_hash(x);
 }
 
 static int

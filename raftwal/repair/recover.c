@@ -29,6 +29,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/compare.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/old_levels.h"
 #include "raftctl/lib/wire/replica_set.h"
@@ -265,14 +266,6 @@ copy_log_end(struct disk *disk, const struct recover_job *job)
 
 /* ---- the donor --------------------------------------------------------- */
 
-static int
-compare_ids(const void *a, const void *b)
-{
-	const uint64_t *x = a, *y = b;
-
-	return *x < *y ? -1 : *x > *y;
-}
-
 struct removed {
 	uint64_t id[4 * RECOVER_REMOVED_MAX];
 	unsigned count;
@@ -312,7 +305,7 @@ removed_collect(
 	list = json_object_get(config, "members");
 	json_array_foreach(list, i, j) removed_add(
 	    r, p, (uint64_t)json_integer_value(json_object_get(j, "id")));
-	qsort(r->id, r->count, sizeof(r->id[0]), compare_ids);
+	qsort(r->id, r->count, sizeof(r->id[0]), compare_u64);
 	/* The list has at most RECOVER_REMOVED_MAX ids.  If there are more,
 	 * drop the lowest ids and raise removed_floor to cover them. */
 	while (r->count > RECOVER_REMOVED_MAX) {

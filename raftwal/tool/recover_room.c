@@ -4,16 +4,14 @@
 #include "raftwal/tool/recover_room.h"
 
 #include <fts.h>
-#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
+#include "raftctl/lib/base/format_units.h"
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/tool/print.h"
-
-#define MIB(n) ((n) >> 20)
 
 static uint64_t
 measure_tree(char *path)
@@ -76,15 +74,17 @@ room_add(struct recover_room *r, const char *dir, const struct recover_job *job)
 void
 room_warn(const struct recover_room *r, const struct tool *t)
 {
+	char left[FORMAT_UNITS_MAX], kept[FORMAT_UNITS_MAX];
+
 	/* The server needs a margin, for its reserve and for new writes. */
 	for (const struct room_disk *d = r->disk; d < r->disk + r->count; d++)
 		if (d->old_bytes + d->old_bytes / 4 > d->free_bytes)
 			tool_warn(t,
-			    "the disk of '%s%s' can fill up: it has %" PRIu64
-			    " MiB free, and gets a copy of the donor's data "
-			    "while quarantine/ keeps %" PRIu64 " MiB; check "
+			    "the disk of '%s%s' can fill up: it has %s "
+			    "free, and gets a copy of the donor's data "
+			    "while quarantine/ keeps %s; check "
 			    "the donor's data, then move or delete "
 			    "quarantine/recover-* in each replica",
-			    d->dir, d->part, MIB(d->free_bytes),
-			    MIB(d->old_bytes));
+			    d->dir, d->part, format_size(d->free_bytes, left),
+			    format_size(d->old_bytes, kept));
 }

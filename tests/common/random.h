@@ -8,6 +8,8 @@
 
 #include <stdint.h>
 
+#include "raftctl/lib/base/splitmix.h"
+
 /* Marsaglia's xorshift64.  The state must not be 0. */
 static inline uint64_t
 random_xor(uint64_t *state)
@@ -22,11 +24,7 @@ random_xor(uint64_t *state)
 static inline uint64_t
 random_split(uint64_t *state)
 {
-	uint64_t x = *state += UINT64_C(0x9e3779b97f4a7c15);
-
-	x = (x ^ x >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
-	x = (x ^ x >> 27) * UINT64_C(0x94d049bb133111eb);
-	return x ^ x >> 31;
+	return splitmix_next(state);
 }
 
 #endif

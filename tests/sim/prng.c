@@ -5,15 +5,7 @@
 
 #include <string.h>
 
-static uint64_t
-splitmix(uint64_t *x)
-{
-	uint64_t z = (*x += 0x9e3779b97f4a7c15u);
-
-	z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9u;
-	z = (z ^ (z >> 27)) * 0x94d049bb133111ebu;
-	return z ^ (z >> 31);
-}
+#include "raftctl/lib/base/splitmix.h"
 
 static uint64_t
 rotl(uint64_t x, int k)
@@ -26,9 +18,9 @@ prng_init(struct prng *p, uint64_t seed, uint64_t stream)
 {
 	uint64_t x = seed, y = stream;
 
-	x = splitmix(&x) ^ splitmix(&y);
+	x = splitmix_next(&x) ^ splitmix_next(&y);
 	for (int i = 0; i < 4; i++)
-		p->s[i] = splitmix(&x);
+		p->s[i] = splitmix_next(&x);
 }
 
 uint64_t

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/json_member.h"
 #include "raftctl/lib/base/jsontext.h"
 
 #define OBJECT_LEN_MAX (64u * 1024 * 1024)
@@ -41,14 +42,6 @@ get_integer(const json_t *o, const char *name)
 	return json_integer_value(json_object_get(o, name));
 }
 
-static const char *
-get_text(const json_t *o, const char *name)
-{
-	const char *s = json_string_value(json_object_get(o, name));
-
-	return s != NULL ? s : "";
-}
-
 /*
  * Convert {"Value": text} or {"Hash": number}.  A missing value becomes an
  * empty text.
@@ -58,7 +51,7 @@ convert_value(const json_t *v)
 {
 	if (json_object_get(v, "Hash") != NULL && get_integer(v, "Hash") != 0)
 		return json_sprintf("#%lld", (long long)get_integer(v, "Hash"));
-	return json_string(get_text(v, "Value"));
+	return json_string(json_member_text(v, "Value"));
 }
 
 static int
@@ -87,10 +80,11 @@ range_options(const json_t *range)
 {
 	json_t *o = json_object();
 
-	json_object_set_new(o, "from", json_string(get_text(range, "Start")));
-	if (get_text(range, "End")[0] != '\0')
+	json_object_set_new(
+	    o, "from", json_string(json_member_text(range, "Start")));
+	if (json_member_text(range, "End")[0] != '\0')
 		json_object_set_new(
-		    o, "to", json_string(get_text(range, "End")));
+		    o, "to", json_string(json_member_text(range, "End")));
 	if (get_integer(range, "Limit") != 0)
 		json_object_set_new(
 		    o, "limit", json_integer(get_integer(range, "Limit")));
@@ -106,12 +100,12 @@ is_single(const json_t *range)
 static json_t *
 convert_operation(const json_t *op)
 {
-	const char *type = get_text(op, "Type");
+	const char *type = json_member_text(op, "Type");
 	const json_t *part = json_object_get(op, "Put");
 	json_t *o;
 
 	if (strcmp(type, "put-operation") == 0) {
-		o = json_pack("{s:s,s:o}", "key", get_text(part, "Key"),
+		o = json_pack("{s:s,s:o}", "key", json_member_text(part, "Key"),
 		    "value", convert_value(json_object_get(part, "Value")));
 		if (get_integer(part, "LeaseID") != 0)
 			json_object_set_new(o, "ttl", json_integer(1));
@@ -119,11 +113,11 @@ convert_operation(const json_t *op)
 	}
 	if (strcmp(type, "delete-operation") == 0)
 		return json_pack("{s:{s:s}}", "del", "key",
-		    get_text(json_object_get(op, "Delete"), "Key"));
+		    json_member_text(json_object_get(op, "Delete"), "Key"));
 	part = json_object_get(op, "Range");
 	if (is_single(part))
 		return json_pack(
-		    "{s:{s:s}}", "get", "key", get_text(part, "Start"));
+		    "{s:{s:s}}", "get", "key", json_member_text(part, "Start"));
 	o = range_options(part);
 	json_object_set_new(o, "prefix", json_string(""));
 	return json_pack("{s:o}", "range", o);
@@ -152,11 +146,11 @@ convert_conditions(json_t *list)
 	{
 		bool by_version = get_integer(c, "ExpectedVersion") > 0;
 
-		json_array_append_new(
-		    all, json_pack("{s:s,s:I}", "key", get_text(c, "Key"),
-			     by_version ? "version" : "rev",
-			     get_integer(c, by_version ? "ExpectedVersion"
-						       : "ExpectedRevision")));
+		json_array_append_new(all,
+		    json_pack("{s:s,s:I}", "key", json_member_text(c, "Key"),
+			by_version ? "version" : "rev",
+			get_integer(c, by_version ? "ExpectedVersion"
+						  : "ExpectedRevision")));
 	}
 	return all;
 }
@@ -166,8 +160,9 @@ convert_conditions(json_t *list)
 static json_t *
 convert_record(const json_t *kv)
 {
-	return json_pack("{s:s,s:o,s:I,s:I}", "key", get_text(kv, "Key"),
-	    "value", convert_value(json_object_get(kv, "Value")), "mod_rev",
+	return json_pack("{s:s,s:o,s:I,s:I}", "key",
+	    json_member_text(kv, "Key"), "value",
+	    convert_value(json_object_get(kv, "Value")), "mod_rev",
 	    get_integer(kv, "ModRevision"), "version",
 	    get_integer(kv, "Version"));
 }
@@ -202,7 +197,7 @@ convert_results(const json_t *txn, const json_t *response)
 	json_array_foreach(ops, i, op)
 	{
 		json_t *result = json_array_get(results, i), *ours;
-		const char *type = get_text(op, "Type");
+		const char *type = json_member_text(op, "Type");
 
 		kv = json_array_get(json_object_get(result, "KVs"), 0);
 		if (strcmp(type, "put-operation") == 0)
@@ -229,7 +224,7 @@ convert_call(const json_t *input, json_int_t process)
 		     *range = json_object_get(input, "Range");
 	json_t *params, *options;
 
-	if (strcmp(get_text(input, "Type"), "txn") == 0) {
+	if (strcmp(json_member_text(input, "Type"), "txn") == 0) {
 		params = json_pack("[{s:o,s:o,s:o}]", "if",
 		    convert_conditions(json_object_get(txn, "Conditions")),
 		    "then",
@@ -241,7 +236,7 @@ convert_call(const json_t *input, json_int_t process)
 		return json_pack("{s:I,s:s,s:s,s:o}", "process", process,
 		    "type", "invoke", "method", "txn", "params", params);
 	}
-	if (strcmp(get_text(input, "Type"), "range") != 0)
+	if (strcmp(json_member_text(input, "Type"), "range") != 0)
 		return NULL;
 	options = range_options(range);
 	/* A read of a single key is a range without an end. */
@@ -253,7 +248,7 @@ convert_call(const json_t *input, json_int_t process)
 		json_object_set_new(options, "read", json_string("stale"));
 	return json_pack("{s:I,s:s,s:s,s:[s,o]}", "process", process, "type",
 	    "invoke", "method", is_single(range) ? "get" : "list", "params",
-	    is_single(range) ? get_text(range, "Start") : "", options);
+	    is_single(range) ? json_member_text(range, "Start") : "", options);
 }
 
 static json_t *
@@ -265,10 +260,10 @@ convert_response(const json_t *input, const json_t *output, json_int_t process)
 	json_int_t rev = get_integer(output, "Revision");
 	json_t *result, *kv;
 
-	if (get_text(output, "ClientError")[0] != '\0')
+	if (json_member_text(output, "ClientError")[0] != '\0')
 		return json_pack(
 		    "{s:I,s:s}", "process", process, "type", "fail");
-	if (get_text(output, "Error")[0] != '\0' ||
+	if (json_member_text(output, "Error")[0] != '\0' ||
 	    (!json_is_object(range) && !json_is_object(txn)))
 		return json_pack(
 		    "{s:I,s:s}", "process", process, "type", "info");
@@ -316,12 +311,12 @@ add_operation(struct report *r, const json_t *op)
 static json_t *
 convert_event(const json_t *e)
 {
-	bool is_put = strcmp(get_text(e, "Type"), "put-operation") == 0;
+	bool is_put = strcmp(json_member_text(e, "Type"), "put-operation") == 0;
 
 	/* Convert a deletion to "expire", because the key's lease may have
 	 * expired. */
 	return json_pack("{s:s,s:s,s:o,s:I}", "type", is_put ? "put" : "expire",
-	    "key", get_text(e, "Key"), "value",
+	    "key", json_member_text(e, "Key"), "value",
 	    is_put ? convert_value(json_object_get(e, "Value")) : json_null(),
 	    "rev", get_integer(e, "Revision"));
 }
@@ -360,7 +355,7 @@ add_watch(struct report *r, const json_t *watch)
 	err = add_timed_event(r, 0, false,
 	    json_pack("{s:I,s:s,s:s,s:[s,{s:b,s:I}]}", "process", process,
 		"type", "invoke", "method", "watch.next", "params",
-		get_text(request, "Key"), "prefix",
+		json_member_text(request, "Key"), "prefix",
 		json_is_true(json_object_get(request, "WithPrefix")), "since",
 		from - 1));
 	return err < 0 ? err

@@ -10,8 +10,8 @@
  * operation can create a prefix of a value, the key has this prefix during a
  * single interval.
  */
-#include "loadgen/judge/history/compare.h"
 #include "loadgen/judge/linear/linbuild.h"
+#include "raftctl/lib/base/compare.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -49,18 +49,6 @@ target_item(const struct lin_builder *b, uint32_t rank)
 	return &b->p->h->values.items[b->p->targets[rank]];
 }
 
-static uint64_t
-max_event(uint64_t a, uint64_t b)
-{
-	return a > b ? a : b;
-}
-
-static uint64_t
-min_event(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 /* --- operations that saw a target --- */
 
 static void
@@ -80,14 +68,13 @@ find_observers(struct lin_builder *b)
 		s = &b->observations[r->e.sees];
 		if (r->e.kind == LIN_NREAD) {
 			b->p->has_nread = true;
-			s->last_nread = max_event(s->last_nread, r->ret);
-			b->last_nread_any =
-			    max_event(b->last_nread_any, r->ret);
+			s->last_nread = max_u64(s->last_nread, r->ret);
+			b->last_nread_any = max_u64(b->last_nread_any, r->ret);
 			continue;
 		}
-		s->first = min_event(s->first, r->ret);
-		s->last = max_event(s->last, r->ret);
-		b->last_seen_any = max_event(b->last_seen_any, r->ret);
+		s->first = min_u64(s->first, r->ret);
+		s->last = max_u64(s->last, r->ret);
+		b->last_seen_any = max_u64(b->last_seen_any, r->ret);
 	}
 }
 
@@ -124,7 +111,7 @@ find_shared_prefixes(struct lin_builder *b)
 		for (t = i + 1;
 		     b->by_bytes && t < n && b->observations[t].lcp > s->lcp;
 		     t = b->observations[t].next) {
-			s->nread_shared = max_event(
+			s->nread_shared = max_u64(
 			    s->nread_shared, b->observations[t].nread_shared);
 		}
 		s->next = t;
@@ -275,8 +262,8 @@ record_match(const struct scan *s, struct lin_operand *o, uint32_t rank)
 	if (is_made_once(b, rank) && t->first != HISTORY_NEVER)
 		seen = t->first;
 	o->is_contained = true;
-	o->last_seen = max_event(o->last_seen, seen);
-	o->last_nread = max_event(o->last_nread, t->nread_shared);
+	o->last_seen = max_u64(o->last_seen, seen);
+	o->last_nread = max_u64(o->last_nread, t->nread_shared);
 }
 
 /*
@@ -396,8 +383,7 @@ find_value_ends(struct lin_builder *b)
 			continue;
 		certain[n++] = i;
 		if (r->e.makes != LIN_NONE)
-			known[r->e.makes] =
-			    min_event(known[r->e.makes], r->ret);
+			known[r->e.makes] = min_u64(known[r->e.makes], r->ret);
 	}
 	for (t = 0; t < p->targets_n; t++) {
 		if (!is_made_once(b, t) || known[t] == HISTORY_NEVER)
@@ -435,15 +421,15 @@ last_observation(const struct lin_builder *b, uint64_t state)
 		return 0;
 	if (state == LIN_ABSENT) {
 		if (p->has_append)
-			return max_event(b->last_seen_any, b->last_nread_any);
+			return max_u64(b->last_seen_any, b->last_nread_any);
 		t = p->targets_n;
-		return max_event(
+		return max_u64(
 		    b->observations[t].last, b->observations[t].last_nread);
 	}
 	for (t = (uint32_t)(state >> 32);
 	     t < p->targets_n && lin_begins(p, state, t); t++) {
-		last = max_event(last, b->observations[t].last);
-		last = max_event(last, b->observations[t].last_nread);
+		last = max_u64(last, b->observations[t].last);
+		last = max_u64(last, b->observations[t].last_nread);
 		if (!p->has_append)
 			break;
 	}
@@ -461,13 +447,12 @@ lin_last_effect(
 	switch (e->kind) {
 	case LIN_APPEND:
 		o = lin_find_operand(b, e->operand);
-		return max_event(o->last_seen, o->last_nread);
+		return max_u64(o->last_seen, o->last_nread);
 	case LIN_CAS:
 		*turns_junk = false;
-		last =
-		    max_event(last_observation(b, e->post), b->last_nread_any);
+		last = max_u64(last_observation(b, e->post), b->last_nread_any);
 		return e->sees < b->p->targets_n
-			   ? min_event(last, b->observations[e->sees].over)
+			   ? min_u64(last, b->observations[e->sees].over)
 			   : last;
 	default:
 		return last_observation(b, e->post);
@@ -501,7 +486,7 @@ lin_find_ends(struct lin_builder *b)
 				s->last = last;
 				changed = true;
 			}
-			b->last_seen_any = max_event(b->last_seen_any, last);
+			b->last_seen_any = max_u64(b->last_seen_any, last);
 		}
 	}
 	return 0;

@@ -7,8 +7,8 @@
  */
 #include "loadgen/judge/linear/lincheck.h"
 
-#include "loadgen/judge/history/compare.h"
 #include "loadgen/judge/linear/linmodel.h"
+#include "raftctl/lib/base/compare.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,8 +2,8 @@
  * linmodel.c - prepare the operations of one key for the search.  linmodel.h
  * explains states, targets, classes and junk.
  */
-#include "loadgen/judge/history/compare.h"
 #include "loadgen/judge/linear/linbuild.h"
+#include "raftctl/lib/base/compare.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "loadgen/judge/history/compare.h"
+#include "raftctl/lib/base/compare.h"
 
 #define EXPIRED_EVERY 4096u /* configurations between calls of expired_cb() */
 #define SET_MIN 64u

@@ -8,8 +8,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "loadgen/judge/history/compare.h"
 #include "loadgen/judge/order/ordersearch.h"
+#include "raftctl/lib/base/compare.h"
 
 /* The hash of one byte is at most 256, so no real value equals this text. */
 #define TEXT_UNSEEN ((struct text){257, 1})

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/json_member.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/wire/wire.h"
 
@@ -22,18 +23,10 @@ load_of_row(const json_t *row)
 	return l;
 }
 
-static const char *
-get_text(const json_t *row, const char *key)
-{
-	const char *text = json_string_value(json_object_get(row, key));
-
-	return text != NULL ? text : "";
-}
-
 bool
 is_server_row(const json_t *row)
 {
-	return strcmp(get_text(row, "who"), WIRE_SERVER) == 0;
+	return strcmp(json_member_text(row, "who"), WIRE_SERVER) == 0;
 }
 
 static void
@@ -127,10 +120,11 @@ find_telling_part(json_t *parts)
 		const struct load l = load_of_row(part);
 		/* Prefer a request with a key to a lookup of the servers. */
 		const bool has_key = json_object_get(part, "key") == NULL ||
-				     get_text(part, "key")[0] != '\0';
+				     json_member_text(part, "key")[0] != '\0';
 		const double weight = load_get_weight(&l) + has_key;
 
-		if (get_text(part, "method")[0] != '\0' && weight > most) {
+		if (json_member_text(part, "method")[0] != '\0' &&
+		    weight > most) {
 			best = part;
 			most = weight;
 		}
@@ -153,7 +147,7 @@ merge_parts(json_t *parts)
 		load_add(&total, &l);
 		add_number(servers, jsontext_integer(part, "server"));
 		add_number(groups, jsontext_integer(part, "group"));
-		if (get_text(sum, "program")[0] == '\0')
+		if (json_member_text(sum, "program")[0] == '\0')
 			(void)json_object_set(
 			    sum, "program", json_object_get(part, "program"));
 	}
@@ -176,7 +170,8 @@ rank_users(json_t *users)
 	json_array_foreach(users, i, row)
 	{
 		(void)snprintf(name, sizeof(name), "%s %s",
-		    get_text(row, "from"), get_text(row, "who"));
+		    json_member_text(row, "from"),
+		    json_member_text(row, "who"));
 		if (json_object_get(by_name, name) == NULL)
 			(void)json_object_set_new_nocheck(
 			    by_name, name, json_array());

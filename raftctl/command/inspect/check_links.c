@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/lib/base/json_member.h"
 #include "raftctl/lib/base/jsontext.h"
 
 /*
@@ -26,19 +27,10 @@ struct view {
 	bool has_foreign; /* a member belongs to another cluster */
 };
 
-/* Return a string of a record, or "" if it is missing. */
-static const char *
-get_text(json_t *record, const char *key)
-{
-	const char *text = json_string_value(json_object_get(record, key));
-
-	return text != NULL ? text : "";
-}
-
 static const char *
 advice_separator(json_t *record)
 {
-	return get_text(record, "advice")[0] != '\0' ? "; " : "";
+	return json_member_text(record, "advice")[0] != '\0' ? "; " : "";
 }
 
 static bool
@@ -59,7 +51,7 @@ is_member(const struct view *v, long long id)
 static enum wire_reason
 get_reason(json_t *link)
 {
-	const char *id = get_text(link, "detail");
+	const char *id = json_member_text(link, "detail");
 
 	return wire_reason_by_id(mp_span(id, strlen(id)));
 }
@@ -68,8 +60,9 @@ static void
 check_link(struct view *v, json_t *link)
 {
 	long long id = jsontext_integer(link, "id");
-	const char *address = get_text(link, "address");
-	const char *ip = get_text(link, "ip"), *error = get_text(link, "error");
+	const char *address = json_member_text(link, "address");
+	const char *ip = json_member_text(link, "ip"),
+		   *error = json_member_text(link, "error");
 	char what[32];
 
 	if (!is_member(v, id) ||
@@ -83,14 +76,14 @@ check_link(struct view *v, json_t *link)
 		    "server %lld cannot connect to %s%s%s%s: %s%s%s", v->id,
 		    address, ip[0] != '\0' ? " (" : "", ip,
 		    ip[0] != '\0' ? ")" : "", error, advice_separator(link),
-		    get_text(link, "advice"));
+		    json_member_text(link, "advice"));
 	} else if (!json_is_true(json_object_get(link, "incoming"))) {
 		v->is_cut_off = true;
 		add_finding(v->findings, what, false,
 		    "server %lld connects to %s, but the member does not "
 		    "connect back to %s; check that no firewall blocks this "
 		    "address, and run 'raftctl doctor' on the member's machine",
-		    v->id, address, get_text(v->status, "address"));
+		    v->id, address, json_member_text(v->status, "address"));
 	} else if (!v->is_ready)
 		add_finding(v->findings, what, true,
 		    "server %lld is connected to %s", v->id, address);
@@ -114,13 +107,14 @@ check_refusal(const struct view *v, json_t *r)
 		(void)snprintf(who, sizeof(who), "%s %lld (%s)",
 		    status_member_noun(v->status),
 		    (long long)jsontext_integer(r, "id"),
-		    get_text(r, "address"));
+		    json_member_text(r, "address"));
 	add_finding(v->findings, v->what,
 	    v->is_ready && !v->is_cut_off && !(is_server && is_lasting),
 	    "%s %s%s%s: %s%s%s",
 	    is_server ? "it refuses" : "the handshake fails for", who,
-	    get_text(r, "from")[0] != '\0' ? from : "", get_text(r, "from"),
-	    get_text(r, "error"), advice_separator(r), get_text(r, "advice"));
+	    json_member_text(r, "from")[0] != '\0' ? from : "",
+	    json_member_text(r, "from"), json_member_text(r, "error"),
+	    advice_separator(r), json_member_text(r, "advice"));
 }
 
 /* Print the members, so that the user can compare the lists of the servers. */
@@ -136,7 +130,7 @@ add_member_list(const struct view *v)
 		len = strlen(list);
 		(void)snprintf(list + len, sizeof(list) - len, "%s%lld=%s",
 		    i > 0 ? "," : "", (long long)jsontext_integer(m, "id"),
-		    get_text(m, "address"));
+		    json_member_text(m, "address"));
 	}
 	add_finding(v->findings, "cluster", false,
 	    "server %lld has the members %s; compare this list with the other "
@@ -178,7 +172,7 @@ check_links(struct findings *f, json_t *status)
 static bool
 has_verdict(const struct member_answer_row *row, const char *verdict)
 {
-	return strcmp(get_text(row->status, "verdict"), verdict) == 0;
+	return strcmp(json_member_text(row->status, "verdict"), verdict) == 0;
 }
 
 bool

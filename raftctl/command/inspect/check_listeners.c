@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+#include "raftctl/lib/base/address.h"
+
 static json_t *
 get_listeners(const struct member_answer_row *row)
 {
@@ -40,16 +42,13 @@ report_missing(
 static const char *
 get_address(const struct member_answer_row *row, const char *name)
 {
-	static const char *const wildcard[] = {":", "0.0.0.0:", "[::]:"};
 	const char *address = json_string_value(
 	    name != NULL ? json_object_get(get_listeners(row), name)
 			 : json_object_get(row->status, "kafka"));
 
-	if (address == NULL || address[0] == '\0')
+	if (address == NULL || address[0] == '\0' ||
+	    address_is_wildcard(address))
 		return NULL;
-	for (size_t i = 0; i < sizeof(wildcard) / sizeof(wildcard[0]); i++)
-		if (strncmp(address, wildcard[i], strlen(wildcard[i])) == 0)
-			return NULL;
 	return address;
 }
 

@@ -9,6 +9,7 @@
 #include "raftctl/command/inspect/count_levels.h"
 #include "raftctl/command/members/placement.h"
 #include "raftctl/command/topics/find_topic.h"
+#include "raftctl/lib/base/format_units.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/wire/fixed_tables.h"
 #include "raftctl/lib/wire/revision_schedule.h"
@@ -164,7 +165,7 @@ name_largest(struct findings *f, const char *what, unsigned group,
 	const struct candidate *c;
 	char du[LEVEL_TEXT_MAX + 64], subject[LEVEL_TEXT_MAX + 64],
 	    option[24] = "";
-	char amount[LEVEL_SIZE_MAX], all[LEVEL_SIZE_MAX];
+	char amount[FORMAT_UNITS_MAX], all[FORMAT_UNITS_MAX];
 	unsigned depth = PREFIX_DEPTH;
 
 	while (depth > 1 && by_depth[depth].amount <= by_depth[0].amount / 2)
@@ -190,8 +191,8 @@ name_largest(struct findings *f, const char *what, unsigned group,
 		    c->name);
 	if (m == BY_BYTES)
 		add_finding(f, what, true, "%s %s of %s; see 'raftctl%s %s'",
-		    subject, level_size(c->amount, amount),
-		    level_size(by_depth[0].amount, all), option, du);
+		    subject, format_size(c->amount, amount),
+		    format_size(by_depth[0].amount, all), option, du);
 	else
 		add_finding(f, what, true,
 		    "%s %llu of %llu leases; see 'raftctl%s %s'", subject,

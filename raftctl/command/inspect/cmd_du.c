@@ -7,6 +7,7 @@
 
 #include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/inspect/count_levels.h"
+#include "raftctl/lib/base/format_units.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/program/fit_terminal.h"
 
@@ -60,7 +61,7 @@ struct du {
 static json_t *
 make_record(const struct du *du, const struct level *l)
 {
-	char name[LEVEL_TEXT_MAX], size[LEVEL_SIZE_MAX];
+	char name[LEVEL_TEXT_MAX], size[FORMAT_UNITS_MAX];
 	json_t *j = json_pack("{s:I, s:I, s:I, s:i}", "bytes",
 	    (json_int_t)l->bytes, "keys", (json_int_t)l->keys, "leases",
 	    (json_int_t)l->leases, "depth", (int)l->depth);
@@ -69,7 +70,7 @@ make_record(const struct du *du, const struct level *l)
 		level_text(l, name);
 		(void)json_object_set_new(j, "prefix", json_string(name));
 		(void)json_object_set_new(
-		    j, "size", json_string(level_size(l->bytes, size)));
+		    j, "size", json_string(format_size(l->bytes, size)));
 	} else if (l->name.p == NULL) {
 		(void)json_object_set_new(j, "prefix", json_null());
 	} else {

@@ -227,18 +227,3 @@ level_text(const struct level *l, char text[LEVEL_TEXT_MAX])
 	(void)snprintf(text + len, LEVEL_TEXT_MAX - len, "%s",
 	    i < l->name.len ? "..." : "");
 }
-
-const char *
-level_size(uint64_t bytes, char text[LEVEL_SIZE_MAX])
-{
-	const char *unit = "BKMGTPE";
-	double size = (double)bytes;
-
-	for (; bytes >= 1024; bytes /= 1024) {
-		size /= 1024;
-		unit++;
-	}
-	(void)snprintf(text, LEVEL_SIZE_MAX, "%.*f%c",
-	    *unit != 'B' && size < 100, size, *unit);
-	return text;
-}

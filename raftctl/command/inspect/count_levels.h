@@ -43,8 +43,5 @@ enum wire_status count_levels(struct cli *, const struct level_query *,
  */
 #define LEVEL_TEXT_MAX 200
 void level_text(const struct level *, char text[LEVEL_TEXT_MAX]);
-/* Write a size such as "512B" or "1.5M", and return `text`. */
-#define LEVEL_SIZE_MAX 16
-const char *level_size(uint64_t bytes, char text[LEVEL_SIZE_MAX]);
 
 #endif

@@ -11,6 +11,7 @@
 
 #include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/member_list.h"
+#include "raftctl/lib/base/json_member.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/client/discover.h"
 #include "raftctl/lib/client/endpoint.h"
@@ -36,14 +37,6 @@ const struct program_option cmd_init_options[] = {
     {"if-absent", 0, NULL, "succeed if the servers are already a cluster"},
     {0},
 };
-
-static const char *
-get_text(json_t *object, const char *key)
-{
-	const char *text = json_string_value(json_object_get(object, key));
-
-	return text != NULL ? text : "";
-}
 
 /* Call a method on one server.  Return the result, or NULL and set *e. */
 static json_t *
@@ -85,8 +78,8 @@ add_founder(struct cli *cli, struct founding *f, const char *endpoint)
 	while (at < end && at->id < id)
 		at++;
 	if (at < end && at->id == id) {
-		if (strcmp(get_text(at->status, "uuid"),
-			get_text(status, "uuid")) != 0)
+		if (strcmp(json_member_text(at->status, "uuid"),
+			json_member_text(status, "uuid")) != 0)
 			exit_status = cli_fail(cli, WIRE_CONDITION,
 			    "the servers at %s and %s both have the ID %lld",
 			    at->endpoint, endpoint, id);
@@ -112,8 +105,9 @@ put_params(struct mp_buf *b, const struct founding *f, bool is_dry_run)
 
 		mp_put_map(b, 3);
 		mp_put_kv_u64(b, "id", (uint64_t)f->founder[i].id);
-		mp_put_kv_str(b, "address", get_text(status, "address"));
-		mp_put_kv_str(b, "uuid", get_text(status, "uuid"));
+		mp_put_kv_str(
+		    b, "address", json_member_text(status, "address"));
+		mp_put_kv_str(b, "uuid", json_member_text(status, "uuid"));
 	}
 	mp_put_map(b, 1);
 	mp_put_kv_bool(b, "dry_run", is_dry_run);
@@ -136,7 +130,7 @@ send_list(const struct cli *cli, struct founding *f, bool is_dry_run,
 		if (result == NULL)
 			break;
 		(void)snprintf(f->cluster, sizeof(f->cluster), "%s",
-		    get_text(result, "cluster"));
+		    json_member_text(result, "cluster"));
 		if (json_is_true(json_object_get(result, "started")))
 			f->has_started = true;
 		json_decref(result);
@@ -154,7 +148,7 @@ find_obstacle(const struct founding *f, json_t *status)
 
 	if (json_is_string(problem))
 		return json_string_value(problem);
-	if (strcmp(get_text(status, "cluster"), f->cluster) != 0)
+	if (strcmp(json_member_text(status, "cluster"), f->cluster) != 0)
 		return "it belongs to another cluster";
 	if (!json_is_true(json_object_get(status, "ready")) ||
 	    jsontext_integer(status, "applied") < 2)
@@ -199,8 +193,8 @@ has_same_members(const struct founding *f, json_t *config)
 		json_t *m = json_array_get(members, i);
 
 		if (jsontext_integer(m, "id") != f->founder[i].id ||
-		    strcmp(get_text(m, "address"),
-			get_text(f->founder[i].status, "address")) != 0)
+		    strcmp(json_member_text(m, "address"),
+			json_member_text(f->founder[i].status, "address")) != 0)
 			return false;
 	}
 	return json_array_size(members) == f->count;
@@ -219,7 +213,7 @@ find_existing(struct founding *f)
 	for (unsigned i = 0; i < f->count; i++) {
 		json_t *status = f->founder[i].status,
 		       *config = json_object_get(status, "config");
-		const char *id = get_text(status, "cluster");
+		const char *id = json_member_text(status, "cluster");
 
 		if (id[strspn(id, "0")] == '\0')
 			continue;

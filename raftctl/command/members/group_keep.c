@@ -3,6 +3,7 @@
  * group.
  */
 #include "raftctl/command/members/group_commands.h"
+#include "raftctl/lib/base/format_units.h"
 
 static const struct output_column columns[] = {
     {"GROUP", "group"},
@@ -17,11 +18,6 @@ struct limits {
 	uint64_t exempt_bytes; /* of the topics that the size limit ignores */
 };
 
-/* Units from large to small.  The last unit has size 1. */
-struct unit {
-	const char *name;
-	uint64_t size;
-};
 static const struct unit times[] = {
     {"d", 86400000}, {"h", 3600000}, {"m", 60000}, {"s", 1000}, {"ms", 1}};
 static const struct unit sizes[] = {{"T", 1ull << 40}, {"G", 1 << 30},
@@ -110,12 +106,10 @@ limit_json(uint64_t limit)
 static json_t *
 limit_text(uint64_t limit, const struct unit *u, const char *unlimited)
 {
-	if (limit == 0)
-		return json_string(unlimited);
-	while (limit % u->size != 0)
-		u++;
-	return json_sprintf(
-	    "%llu%s", (unsigned long long)(limit / u->size), u->name);
+	char text[FORMAT_UNITS_MAX];
+
+	return json_string(
+	    limit == 0 ? unlimited : format_exact(limit, u, text));
 }
 
 static void

@@ -6,15 +6,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/lib/base/json_member.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/wire/old_errors.h"
 
 static void
 copy_member_text(char *out, size_t size, json_t *row, const char *key)
 {
-	const char *s = json_string_value(json_object_get(row, key));
-
-	(void)snprintf(out, size, "%s", s != NULL ? s : "");
+	(void)snprintf(out, size, "%s", json_member_text(row, key));
 }
 
 static void

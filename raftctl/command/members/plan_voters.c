@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "raftctl/command/members/change_members.h"
+#include "raftctl/lib/base/compare.h"
 #include "raftctl/lib/base/jsontext.h"
 
 static int
@@ -75,14 +76,6 @@ is_reachable(const struct members *now, const struct member *m, uint64_t reach)
 	return rank < reach;
 }
 
-static int
-compare_ids(const void *left, const void *right)
-{
-	const uint64_t *a = left, *b = right;
-
-	return (*a > *b) - (*a < *b);
-}
-
 /* Return the future voters, their quorum and how many of them are reachable. */
 static json_t *
 future_majority(const struct members *now, const struct member *voters,
@@ -99,7 +92,7 @@ future_majority(const struct members *now, const struct member *voters,
 		ids[i] = voters[i].id;
 		reach += m == NULL || is_reachable(now, m, reach_now);
 	}
-	qsort(ids, count, sizeof(ids[0]), compare_ids);
+	qsort(ids, count, sizeof(ids[0]), compare_u64);
 	for (unsigned i = 0; i < count; i++)
 		(void)json_array_append_new(
 		    list, json_integer((json_int_t)ids[i]));

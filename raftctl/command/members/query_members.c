@@ -18,6 +18,7 @@
 
 #include "raftctl/cli/many_calls.h"
 #include "raftctl/command/members/commands.h"
+#include "raftctl/lib/base/address.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/client/client.h"
@@ -85,12 +86,6 @@ add_row(struct member_answers *s, struct query *queries, uint64_t id,
 
 /* ---- addresses -------------------------------------------------------- */
 
-static bool
-is_path(const char *address)
-{
-	return address[0] == '/' || strncmp(address, "unix:", 5) == 0;
-}
-
 /* Remove the first address from a list.  Return false if the list is empty. */
 static bool
 pop_address(char *list, char address[ENDPOINT_TEXT_MAX])
@@ -115,7 +110,7 @@ remove_paths(char *list)
 
 	memcpy(rest, list, sizeof(rest));
 	while (pop_address(rest, address))
-		if (!is_path(address))
+		if (address_path(address) == NULL)
 			used +=
 			    (size_t)snprintf(kept + used, sizeof(kept) - used,
 				"%s%s", used > 0 ? "," : "", address);
@@ -235,9 +230,9 @@ add_named(struct cli *cli, struct member_answers *s, struct query *queries)
 		    found != NULL ? found : cli->endpoints, &v, &n, NULL);
 	free(found);
 	for (unsigned i = 0; i < n; i++) {
-		is_here |= is_path(v[i].text);
+		is_here |= address_path(v[i].text) != NULL;
 		(void)json_object_set_new(s->server_at, v[i].text, json_null());
-		if (is_path(v[i].text) ||
+		if (address_path(v[i].text) != NULL ||
 		    !is_member_address(queries, s->count, &v[i]))
 			(void)add_row(s, queries, 0, v[i].text);
 	}
@@ -264,7 +259,7 @@ set_row_error(struct query *p, const struct wire_error *e)
 {
 	struct member_answer_row *row = &p->answers->rows[p->row];
 
-	if (row->error.status != WIRE_OK && is_path(p->address))
+	if (row->error.status != WIRE_OK && address_path(p->address) != NULL)
 		return;
 	row->error = *e;
 	(void)snprintf(row->endpoint, sizeof(row->endpoint), "%s", p->address);

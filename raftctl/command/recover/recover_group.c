@@ -29,6 +29,7 @@
 #include <sys/stat.h>
 
 #include "raftctl/command/recover/recover_compare.h"
+#include "raftctl/lib/base/compare.h"
 #include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/jsontext.h"
 
@@ -448,16 +449,6 @@ plan_destroy(const struct recovery *r)
 	return list;
 }
 
-static int
-compare_ids(const void *a, const void *b)
-{
-	uint64_t x, y;
-
-	memcpy(&x, a, sizeof(x));
-	memcpy(&y, b, sizeof(y));
-	return x < y ? -1 : x > y;
-}
-
 /*
  * List the server IDs that the new cluster treats as removed: the lost servers,
  * and the servers that the old cluster had already removed.
@@ -479,7 +470,7 @@ plan_removed(const struct recovery *r)
 		if (find_survivor(r, jsontext_u64(m, "id")) == NULL && n < 128)
 			id[n++] = jsontext_u64(m, "id");
 	}
-	qsort(id, n, sizeof(id[0]), compare_ids);
+	qsort(id, n, sizeof(id[0]), compare_u64);
 	for (i = n > 64 ? n - 64 : 0; i < n; i++)
 		(void)json_array_append_new(
 		    list, json_integer((json_int_t)id[i]));

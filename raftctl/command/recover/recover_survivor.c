@@ -20,6 +20,7 @@
 
 #include "raftctl/command/recover/recover_running.h"
 #include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/json_member.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/output.h"
@@ -32,9 +33,7 @@
 static void
 copy_json_text(char *out, size_t size, json_t *o, const char *key)
 {
-	const char *s = json_string_value(json_object_get(o, key));
-
-	(void)snprintf(out, size, "%s", s != NULL ? s : "");
+	(void)snprintf(out, size, "%s", json_member_text(o, key));
 }
 
 static void

@@ -8,6 +8,7 @@
 #include "raftctl/command/clients/query_clients.h"
 #include "raftctl/command/users/await_servers.h"
 #include "raftctl/command/users/commands.h"
+#include "raftctl/lib/base/json_member.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/wire/blocks.h"
@@ -47,14 +48,6 @@ list_blocks(struct cli *cli)
 	return 0;
 }
 
-static const char *
-get_text(const json_t *object, const char *key)
-{
-	const char *text = json_string_value(json_object_get(object, key));
-
-	return text != NULL ? text : "";
-}
-
 /* Return true if a server remembers a connection of the blocked client. */
 static bool
 is_seen(struct cli *cli, const struct member_answers *s,
@@ -69,8 +62,8 @@ is_seen(struct cli *cli, const struct member_answers *s,
 
 	query_clients(cli, s, &q);
 	json_array_foreach(q.users, i, row) is_found |=
-	    blocks_find(block, get_text(row, "who"), get_text(row, "from")) !=
-	    NULL;
+	    blocks_find(block, json_member_text(row, "who"),
+		json_member_text(row, "from")) != NULL;
 	clients_query_release(&q);
 	return is_found;
 }

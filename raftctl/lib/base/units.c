@@ -9,6 +9,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "raftctl/lib/base/format_units.h"
 #include "raftctl/lib/base/time_units.h"
 
 #define DIGITS "0123456789"
@@ -30,11 +31,6 @@ parse_digits(const char *s, uint64_t *v, const char **end)
 	*end = p;
 	return 0;
 }
-
-struct unit {
-	const char *name;
-	uint64_t factor;
-};
 
 static int
 parse_scaled(const char *s, const struct unit *units, size_t count, uint64_t *v)

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/un.h>
 
+#include "raftctl/lib/base/address.h"
 #include "raftctl/lib/base/thread.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/client/discover.h"
@@ -54,83 +55,13 @@ struct lookup {
 	struct endpoint_addr addr[ENDPOINT_ADDRS_MAX];
 };
 
-static bool
-is_port(const char *s)
-{
-	unsigned long v = 0;
-
-	if (*s == '\0' || strlen(s) > 5)
-		return false;
-	for (; *s != '\0'; s++) {
-		if (*s < '0' || *s > '9')
-			return false;
-		v = v * 10 + (unsigned long)(*s - '0');
-	}
-	return v > 0 && v <= 65535;
-}
-
-static int
-parse_path(struct endpoint *e, const char *path, struct errtext *et)
-{
-	struct sockaddr_un *un = (struct sockaddr_un *)&e->addr[0].sa;
-
-	if (*path == '\0')
-		return errtext(et, -EINVAL, "'%s' has no path", e->text);
-	if (strlen(path) >= sizeof(un->sun_path))
-		return errtext(et, -EINVAL,
-		    "socket path '%s' is too long: limit %zu bytes", e->text,
-		    sizeof(un->sun_path) - 1);
-	un->sun_family = AF_UNIX;
-	memcpy(un->sun_path, path, strlen(path) + 1);
-	memcpy(e->host, path, strlen(path) + 1);
-	e->addr[0].len = sizeof(*un);
-	e->count = 1;
-	return 0;
-}
-
-static int
-parse_inet(struct endpoint *e, struct errtext *et)
-{
-	const char *host = e->text, *host_end, *colon;
-
-	if (strstr(host, "://") != NULL)
-		return errtext(et, -EINVAL,
-		    "'%s' is a URL: write host:port, without a scheme",
-		    e->text);
-	if (host[0] == '[') {
-		host++;
-		host_end = strchr(host, ']');
-		if (host_end == NULL || host_end[1] != ':')
-			return errtext(et, -EINVAL,
-			    "'%s' must have the form [address]:port", e->text);
-		colon = host_end + 1;
-	} else {
-		host_end = colon = strrchr(host, ':');
-		if (colon == NULL)
-			return errtext(et, -EINVAL,
-			    "'%s' has no port: use host:port or /path",
-			    e->text);
-		if (memchr(host, ':', (size_t)(colon - host)) != NULL)
-			return errtext(et, -EINVAL,
-			    "'%s': write an IPv6 address as [address]:port",
-			    e->text);
-	}
-	if (host_end == host)
-		return errtext(et, -EINVAL, "'%s' has no host", e->text);
-	if (!is_port(colon + 1))
-		return errtext(et, -EINVAL,
-		    "'%s': the port must be a number from 1 to 65535", e->text);
-	memcpy(e->host, host, (size_t)(host_end - host));
-	memcpy(e->port, colon + 1, strlen(colon + 1) + 1);
-	return 0;
-}
-
 int
 endpoint_parse(
     const char *text, size_t len, struct endpoint *out, struct errtext *et)
 {
 	struct endpoint e;
-	int r;
+	struct sockaddr_un *un = (struct sockaddr_un *)&e.addr[0].sa;
+	struct address a;
 
 	memset(&e, 0, sizeof(e));
 	if (len == 0)
@@ -141,15 +72,23 @@ endpoint_parse(
 	if (memchr(text, '\0', len) != NULL)
 		return errtext(et, -EINVAL, "an address contains a NUL byte");
 	memcpy(e.text, text, len);
-	if (strncmp(e.text, "unix:", 5) == 0)
-		r = parse_path(&e, e.text + 5, et);
-	else if (e.text[0] == '/')
-		r = parse_path(&e, e.text, et);
-	else
-		r = parse_inet(&e, et);
-	if (r == 0)
-		*out = e;
-	return r;
+	if (address_parse(e.text, &a, et) < 0)
+		return -EINVAL;
+	if (a.path != NULL) {
+		un->sun_family = AF_UNIX;
+		memcpy(un->sun_path, a.path, strlen(a.path) + 1);
+		memcpy(e.host, a.path, strlen(a.path) + 1);
+		e.addr[0].len = sizeof(*un);
+		e.count = 1;
+	} else if (a.port != 0) {
+		memcpy(e.host, a.host, strlen(a.host) + 1);
+		(void)snprintf(e.port, sizeof(e.port), "%u", a.port);
+	} else {
+		return errtext(et, -EINVAL,
+		    "'%s': the port must be a number from 1 to 65535", e.text);
+	}
+	*out = e;
+	return 0;
 }
 
 int

@@ -4,6 +4,7 @@
 #include "raftd/fsm/kv/alarm.h"
 
 #include "raftd/fsm/kv/store/kvstore.h"
+#include "raftd/fsm/write_result.h"
 
 bool
 alarm_is_active(const struct fsm *f)
@@ -34,10 +35,7 @@ alarm_apply(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 		return kvargs_no_memory(err);
 	if (reply == NULL)
 		return WIRE_OK;
-	mp_put_map(reply, 4);
-	mp_put_kv_u64(reply, "rev", f->rev);
-	mp_put_kv_u64(reply, "group", f->group);
-	mp_put_kv_bool(reply, "duplicate", false);
+	write_result_begin(reply, f->rev, f->group, 1);
 	mp_put_kv_bool(reply, "changed", changes);
 	return WIRE_OK;
 }

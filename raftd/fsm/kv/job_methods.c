@@ -5,9 +5,11 @@
 
 #include <assert.h>
 
+#include "raftctl/lib/base/compare.h"
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/kv/job_timers.h"
 #include "raftd/fsm/kv/lock_methods.h"
+#include "raftd/fsm/write_result.h"
 
 #define USUAL_ATTEMPTS 3
 /* most stuck jobs that a command delays, and most other jobs that it skips */
@@ -302,12 +304,6 @@ has_lease_room(const struct fsm *f)
 	return job_timers_have_room(f, 2 * WORK_MAX + 1);
 }
 
-static uint64_t
-min_u64(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 /*
  * Return the rest of a job's delay.  The times of an imported job are from
  * another cluster, and may be far ahead.
@@ -450,10 +446,7 @@ take_job(struct fsm *f, const struct kv_args *a, struct mp_span claim)
 static void
 put_head(const struct fsm *f, struct mp_buf *b, bool succeeded, uint32_t more)
 {
-	mp_put_map(b, 4 + more);
-	mp_put_kv_u64(b, "rev", f->rev);
-	mp_put_kv_u64(b, "group", f->group);
-	mp_put_kv_bool(b, "duplicate", false);
+	write_result_begin(b, f->rev, f->group, 1 + more);
 	mp_put_kv_bool(b, "succeeded", succeeded);
 }
 

@@ -13,6 +13,7 @@
 #include "raftd/fsm/kv/kvlist.h"
 #include "raftd/fsm/kv/lock_methods.h"
 #include "raftd/fsm/kv/txn.h"
+#include "raftd/fsm/write_result.h"
 
 /* ---- results ----------------------------------------------------------- */
 
@@ -26,10 +27,8 @@ put_write_result(const struct fsm *f, struct mp_buf *b, bool succeeded,
 {
 	if (b == NULL)
 		return;
-	mp_put_map(b, 5 + (deleted != NULL) + (value != NULL));
-	mp_put_kv_u64(b, "rev", f->rev);
-	mp_put_kv_u64(b, "group", f->group);
-	mp_put_kv_bool(b, "duplicate", false);
+	write_result_begin(
+	    b, f->rev, f->group, 2 + (deleted != NULL) + (value != NULL));
 	mp_put_kv_bool(b, "succeeded", succeeded);
 	mp_put_str(b, "prev");
 	kvlist_put_record(f, b, prev, false);
@@ -50,10 +49,7 @@ put_append_result(const struct fsm *f, struct mp_buf *b, struct entry_append a)
 {
 	if (b == NULL)
 		return;
-	mp_put_map(b, 5 + (a.number != a.rev));
-	mp_put_kv_u64(b, "rev", a.number);
-	mp_put_kv_u64(b, "group", f->group);
-	mp_put_kv_bool(b, "duplicate", false);
+	write_result_begin(b, a.number, f->group, 2 + (a.number != a.rev));
 	mp_put_kv_bool(b, "succeeded", true);
 	mp_put_kv_nil(b, "prev");
 	if (a.number != a.rev)
@@ -352,10 +348,7 @@ keymethods_compact(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 	f->compacted = a->number;
 	if (reply == NULL)
 		return WIRE_OK;
-	mp_put_map(reply, 4);
-	mp_put_kv_u64(reply, "rev", f->rev);
-	mp_put_kv_u64(reply, "group", f->group);
-	mp_put_kv_bool(reply, "duplicate", false);
+	write_result_begin(reply, f->rev, f->group, 1);
 	mp_put_kv_u64(reply, "compacted", f->compacted);
 	return WIRE_OK;
 }

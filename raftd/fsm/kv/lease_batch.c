@@ -4,6 +4,7 @@
 #include "raftd/fsm/kv/lease_batch.h"
 
 #include "raftd/fsm/kv/store/lease.h"
+#include "raftd/fsm/write_result.h"
 
 enum wire_status
 lease_batch_apply(struct fsm *f, const struct kv_args *a, struct mp_buf *reply)
@@ -13,10 +14,7 @@ lease_batch_apply(struct fsm *f, const struct kv_args *a, struct mp_buf *reply)
 	uint64_t id;
 
 	if (reply != NULL) {
-		mp_put_map(reply, 4);
-		mp_put_kv_u64(reply, "rev", f->rev);
-		mp_put_kv_u64(reply, "group", f->group);
-		mp_put_kv_bool(reply, "duplicate", false);
+		write_result_begin(reply, f->rev, f->group, 1);
 		mp_put_str(reply, "ttl_ms");
 		mp_put_array(reply, a->key_count);
 	}

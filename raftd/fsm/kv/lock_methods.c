@@ -8,6 +8,7 @@
 
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/kv/lease_batch.h"
+#include "raftd/fsm/write_result.h"
 
 /* Limits that keep a reply below MP_OBJECTS_MAX. */
 #define REPLY_LEASE_KEYS_MAX (MP_OBJECTS_MAX / 2) /* plus one more lease */
@@ -47,15 +48,6 @@ lockmethods_find_lease(const struct fsm *f, uint64_t id,
 }
 
 /* ---- results ----------------------------------------------------------- */
-
-static void
-put_result_head(const struct fsm *f, struct mp_buf *b, uint32_t pairs)
-{
-	mp_put_map(b, 3 + pairs);
-	mp_put_kv_u64(b, "rev", f->rev);
-	mp_put_kv_u64(b, "group", f->group);
-	mp_put_kv_bool(b, "duplicate", false);
-}
 
 static uint64_t
 reported_time(const struct fsm *f)
@@ -178,7 +170,7 @@ lockmethods_lease(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 		lease_renew(f, l);
 	}
 	if (reply != NULL) {
-		put_result_head(f, reply, 3);
+		write_result_begin(reply, f->rev, f->group, 3);
 		put_lease(f, reply, l);
 	}
 	return WIRE_OK;
@@ -197,7 +189,7 @@ lockmethods_revoke(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 	if (keys < 0)
 		return kvargs_no_memory(err);
 	if (reply != NULL) {
-		put_result_head(f, reply, 2);
+		write_result_begin(reply, f->rev, f->group, 2);
 		mp_put_kv_u64(reply, "lease", a->number);
 		mp_put_kv_u64(reply, "deleted", (uint64_t)keys);
 	}
@@ -258,7 +250,7 @@ lockmethods_lock(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 	}
 	if (reply == NULL)
 		return WIRE_OK;
-	put_result_head(f, reply, 8);
+	write_result_begin(reply, f->rev, f->group, 8);
 	mp_put_kv_u64(reply, "lease", e == NULL ? 0 : e->lease->id);
 	mp_put_kv_u64(reply, "ttl_ms", e == NULL ? 0 : e->lease->ttl);
 	put_place_pairs(reply, lock, e, false);
@@ -281,7 +273,7 @@ lockmethods_unlock(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 		lease_end_unused(f, l);
 	}
 	if (reply != NULL) {
-		put_result_head(f, reply, 1);
+		write_result_begin(reply, f->rev, f->group, 1);
 		mp_put_kv_bool(reply, "succeeded", e != NULL);
 	}
 	return WIRE_OK;
@@ -328,7 +320,7 @@ lockmethods_show(struct fsm *f, struct kv_args *a, struct mp_buf *reply,
 
 	if (l == NULL)
 		return no_such_lease(a->number, err);
-	put_result_head(f, reply, 4);
+	write_result_begin(reply, f->rev, f->group, 4);
 	put_lease(f, reply, l);
 	put_lease_keys(reply, l);
 	return WIRE_OK;

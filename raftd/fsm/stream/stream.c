@@ -15,6 +15,7 @@
 #include "raftd/fsm/stream/streammethods.h"
 #include "raftd/fsm/stream/streamrestore.h"
 #include "raftd/fsm/stream/streamtrim.h"
+#include "raftd/fsm/write_result.h"
 
 #define PURGE_MS (3600u * 1000) /* how often idle readers are removed */
 
@@ -65,10 +66,7 @@ static void
 put_stream_result(
     const struct fsm *f, struct mp_buf *b, uint32_t more, bool succeeded)
 {
-	mp_put_map(b, 4 + more);
-	mp_put_kv_u64(b, "rev", f->rev);
-	mp_put_kv_u64(b, "group", f->group);
-	mp_put_kv_bool(b, "duplicate", false);
+	write_result_begin(b, f->rev, f->group, 1 + more);
 	mp_put_kv_bool(b, "succeeded", succeeded);
 }
 

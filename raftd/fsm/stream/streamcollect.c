@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "raftctl/lib/base/compare.h"
 #include "raftd/fsm/stream/streamblank.h"
 #include "raftd/fsm/stream/streamcopy.h"
 #include "raftd/fsm/stream/streammerge.h"
@@ -195,15 +196,6 @@ collect_put_seal(struct mp_buf *b, uint64_t before)
 	mp_put_u64(b, before);
 }
 
-/* Compare structs that begin with an index. */
-static int
-compare_indexes(const void *a, const void *b)
-{
-	const uint64_t *x = a, *y = b;
-
-	return *x < *y ? -1 : *x > *y;
-}
-
 /* Make room for more segments.  Return false if out of memory. */
 static bool
 reserve_wanted(struct collection *c, size_t more)
@@ -244,8 +236,8 @@ collect_new(const struct fsm *f, uint64_t before, bool has_room)
 		return NULL;
 	}
 	c->level = f->rules.level;
-	qsort(c->wanted, c->count, sizeof(*c->wanted), compare_indexes);
-	qsort(c->range, c->count, sizeof(*c->range), compare_indexes);
+	qsort(c->wanted, c->count, sizeof(*c->wanted), compare_u64);
+	qsort(c->range, c->count, sizeof(*c->range), compare_u64);
 	return c;
 }
 
@@ -286,8 +278,8 @@ collect_range(struct collection *c, uint64_t *from, uint64_t *to)
 static struct wanted *
 find_wanted(const struct collection *c, const struct stream_mark *m)
 {
-	return bsearch(&m->index, c->wanted, c->count, sizeof(*c->wanted),
-	    compare_indexes);
+	return bsearch(
+	    &m->index, c->wanted, c->count, sizeof(*c->wanted), compare_u64);
 }
 
 static const struct stream_part *

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/address.h"
 #include "raftctl/lib/base/listener_address.h"
 #include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/etcd/etcd_kv.h"
@@ -228,20 +229,15 @@ query_raftd(struct exchange *x, const char *method, uint32_t timeout_ms,
 
 /* ---- MemberList ---------------------------------------------------------- */
 
-/*
- * Append an address as a URL.  Clients cannot connect to a wildcard address
- * such as 0.0.0.0, so use the host of the member's peer address instead.
- */
+/* Append an address as a URL at which clients reach the member. */
 static void
 put_url(struct exchange *x, struct mp_buf *b, uint32_t number,
     struct mp_span address, struct mp_span peer)
 {
 	const char *scheme = x->gateway->process.has_tls ? "https" : "http";
 	char text[600], host[300];
-	const char *port;
-	size_t len;
 
-	if (address.len == 0 || address.len >= 256 || peer.len >= 256)
+	if (address.len == 0 || address.len >= 256)
 		return;
 	(void)snprintf(host, sizeof(host), "%.*s", (int)address.len,
 	    (const char *)address.p);
@@ -249,27 +245,12 @@ put_url(struct exchange *x, struct mp_buf *b, uint32_t number,
 		pb_put_text(b, number, host);
 		return;
 	}
-	if (host[0] == '/' || strncmp(host, "unix:", 5) == 0) {
-		(void)snprintf(text, sizeof(text), "unix://%s",
-		    host + (host[0] == '/' ? 0 : 5));
-		pb_put_text(b, number, text);
-		return;
-	}
-	port = strrchr(host, ':');
-	if (port != NULL &&
-	    (strncmp(host, "0.0.0.0:", 8) == 0 ||
-		strncmp(host, "[::]:", 5) == 0 || host[0] == ':')) {
-		for (len = peer.len; len > 0 && peer.p[len - 1] != ':'; len--)
-			;
-		if (len > 1 && peer.p[0] != '/' &&
-		    memcmp(peer.p, "unix", 4) != 0) {
-			(void)snprintf(text, sizeof(text), "%s://%.*s%s",
-			    scheme, (int)len - 1, (const char *)peer.p, port);
-			pb_put_text(b, number, text);
-			return;
-		}
-	}
-	(void)snprintf(text, sizeof(text), "%s://%s", scheme, host);
+	(void)address_replace_wildcard(host, sizeof(host), peer.p, peer.len);
+	if (address_path(host) != NULL)
+		(void)snprintf(
+		    text, sizeof(text), "unix://%s", address_path(host));
+	else
+		(void)snprintf(text, sizeof(text), "%s://%s", scheme, host);
 	pb_put_text(b, number, text);
 }
 

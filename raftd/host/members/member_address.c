@@ -18,6 +18,7 @@
  */
 #include <string.h>
 
+#include "raftctl/lib/base/address.h"
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/members/group_members.h"
@@ -36,11 +37,9 @@ is_usable(const char *address)
 {
 	size_t len = strlen(address);
 
-	if (address[0] == '/' || strncmp(address, "unix:", 5) == 0)
-		return true;
-	return len > 2 && strcmp(address + len - 2, ":0") != 0 &&
-	       strncmp(address, "0.0.0.0:", 8) != 0 &&
-	       strncmp(address, "[::]:", 5) != 0;
+	return address_path(address) != NULL ||
+	       (len > 2 && strcmp(address + len - 2, ":0") != 0 &&
+		   !address_is_wildcard(address));
 }
 
 const char *

@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/compare.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/records/erase_records.h"
 #include "raftd/host/records/log_sizes.h"
@@ -74,12 +75,6 @@ struct copier {
 	bool has_calls;		    /* see copy_has_calls() */
 	uint64_t burst, burst_used; /* bytes of copies */
 };
-
-static uint64_t
-min_u64(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
 
 static void
 end_round(const struct host *h, struct copier *c)

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/compare.h"
 #include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/time_units.h"
 #include "raftd/host/base/join_list.h"
@@ -60,16 +61,6 @@ status_role(const struct raft_status *st)
 	return st->learner ? "learner" : "follower";
 }
 
-static int
-compare_durations(const void *a, const void *b)
-{
-	uint64_t x, y;
-
-	memcpy(&x, a, sizeof(x));
-	memcpy(&y, b, sizeof(y));
-	return x < y ? -1 : x > y;
-}
-
 /*
  * Store the durations of the latest syncs in `took`, in ascending order.
  * Return how many were stored.  Ignore old samples, because a slow disk may
@@ -88,7 +79,7 @@ latest_syncs(const struct host *h, uint64_t took[FSYNC_SAMPLES])
 			break;
 		took[n] = s->took_ns;
 	}
-	qsort(took, n, sizeof(took[0]), compare_durations);
+	qsort(took, n, sizeof(took[0]), compare_u64);
 	return n;
 }
 

@@ -6,6 +6,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "raftctl/lib/base/compare.h"
+#include "raftctl/lib/base/splitmix.h"
 #include "raftd/host/requests/span.h"
 
 #define SPANS_MAX (1 + REQUEST_TIMES_MAX + REQUEST_STORES_MAX)
@@ -30,22 +32,13 @@ struct span_list {
 	unsigned count;
 };
 
-static uint64_t
-min_ns(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 /* Return the next number of SplitMix64.  Each start has a random seed. */
 static uint64_t
 new_span_id(struct host *h)
 {
-	uint64_t z =
-	    h->opt.seed + ++h->requests.span_count * 0x9e3779b97f4a7c15u;
+	const uint64_t z = splitmix_hash(
+	    h->opt.seed + ++h->requests.span_count * SPLITMIX_STEP);
 
-	z = (z ^ z >> 30) * 0xbf58476d1ce4e5b9u;
-	z = (z ^ z >> 27) * 0x94d049bb133111ebu;
-	z ^= z >> 31;
 	return z != 0 ? z : 1;
 }
 
@@ -121,7 +114,7 @@ add_steps(struct host *h, const struct request *r,
 
 		if (s == NULL || strcmp(s->name, name) != 0)
 			s = add_child(h, l, whole, name, at_ns);
-		s->end_ns = at_ns = min_ns(at_ns + t->ns, whole->end_ns);
+		s->end_ns = at_ns = min_u64(at_ns + t->ns, whole->end_ns);
 		s->server = t->server;
 		if (t->part == TIME_FORWARDING) {
 			s->id = r->trace.forward_span;
@@ -145,7 +138,7 @@ add_syncs(struct host *h, const struct request_times *times,
 {
 	for (unsigned i = 0; i < times->stores; i++) {
 		const struct request_store *st = &times->store[i];
-		uint64_t took_ns = min_ns(st->took_ns, st->after_ns);
+		uint64_t took_ns = min_u64(st->took_ns, st->after_ns);
 		uint64_t end_ns = took_ns + (st->after_ns - took_ns) / 2;
 		struct span *s;
 
@@ -153,7 +146,7 @@ add_syncs(struct host *h, const struct request_times *times,
 			continue;
 		end_ns += replication->start_ns;
 		s = add_child(h, l, replication, "sync",
-		    end_ns - min_ns(st->sync_ns, took_ns));
+		    end_ns - min_u64(st->sync_ns, took_ns));
 		s->end_ns = end_ns;
 		s->server = st->server;
 	}

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/address.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/client/client.h"
 #include "raftd/gateway_common/reply.h"
@@ -42,31 +43,18 @@ void
 cluster_read_address(
     struct broker_address *a, struct mp_span kafka, struct mp_span peer)
 {
-	char text[REGISTRY_ADDRESS_MAX], *host = text, *port;
-	uint64_t number;
+	char text[ADDRESS_TEXT_MAX];
+	struct address parts;
+	bool has_host;
 
 	copy_text(text, sizeof(text), kafka);
-	port = strrchr(text, ':');
-	if (port == NULL)
+	has_host =
+	    address_replace_wildcard(text, sizeof(text), peer.p, peer.len);
+	if (address_parse(text, &parts, NULL) < 0 || parts.path != NULL)
 		return;
-	*port++ = '\0';
-	if (units_u64(port, &number) < 0 || number > UINT16_MAX)
-		return;
-	a->port = (int32_t)number;
-	if (host[0] == '\0' || strcmp(host, "0.0.0.0") == 0 ||
-	    strcmp(host, "[::]") == 0) {
-		copy_text(text, sizeof(text), peer);
-		port = strrchr(text, ':');
-		if (port == NULL || strncmp(text, "unix:", 5) == 0)
-			(void)snprintf(text, sizeof(text), "127.0.0.1");
-		else
-			*port = '\0';
-	}
-	if (host[0] == '[') {
-		host++;
-		host[strcspn(host, "]")] = '\0';
-	}
-	(void)snprintf(a->host, sizeof(a->host), "%s", host);
+	a->port = parts.port;
+	(void)snprintf(a->host, sizeof(a->host), "%.*s",
+	    (int)sizeof(a->host) - 1, has_host ? parts.host : "127.0.0.1");
 }
 
 const struct broker *

@@ -15,6 +15,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/address.h"
 #include "raftctl/lib/base/time_units.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/core/raft.h"
@@ -429,7 +430,7 @@ check_tls_complete(
 static bool
 is_connectable(const struct net_addr *addr)
 {
-	return addr->port != 0 && !net_addr_is_wildcard(addr);
+	return addr->port != 0 && !address_is_wildcard(addr->text);
 }
 
 /* Check that other servers can connect to the advertised peer address. */

@@ -9,17 +9,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/address.h"
 #include "raftd/server/os/net.h"
 
 #define DIGITS "0123456789"
 /* Shorter names of settings, such as "name", are often the end of a word. */
 #define DISTINCT_NAME_LEN 5
-
-static bool
-is_socket_path(const char *address)
-{
-	return address[0] == '/' || strncmp(address, "unix:", 5) == 0;
-}
 
 /* Return true if the address is followed by another address or member. */
 static bool
@@ -27,7 +22,7 @@ has_second_item(const char *address)
 {
 	const char *colon = strchr(address, ':');
 
-	if (!is_socket_path(address))
+	if (address_path(address) == NULL)
 		return colon != NULL && strpbrk(colon, "=; \t") != NULL &&
 		       strchr(strpbrk(colon, "=; \t"), ':') != NULL;
 	/* A path can contain any character, so look for more evidence. */

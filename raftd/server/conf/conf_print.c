@@ -53,14 +53,13 @@ print_listeners(FILE *f, const struct conf_setting *s, const struct conf *c)
 static void
 print_quantity(FILE *f, const struct conf_setting *s, uint64_t n)
 {
-	char text[32];
+	char text[FORMAT_UNITS_MAX];
 
 	/* The running server derives such a value from its memory. */
 	if (n < s->min)
 		(void)fprintf(f, "# %s is automatic\n", s->name);
 	else
-		print_line(
-		    f, s, conf_format_quantity(text, sizeof(text), s->type, n));
+		print_line(f, s, conf_format_quantity(text, s->type, n));
 }
 
 static void

@@ -30,11 +30,11 @@ static void
 add_need(char *list, size_t size, const char *name, uint64_t needed)
 {
 	size_t len = strlen(list);
-	char text[32];
+	char text[FORMAT_UNITS_MAX];
 
 	(void)snprintf(list + len, size - len, "%s'%s' needs at least %s",
 	    len > 0 ? ", " : "", name,
-	    conf_format_quantity(text, sizeof(text), CONF_SIZE, needed));
+	    conf_format_quantity(text, CONF_SIZE, needed));
 }
 
 int

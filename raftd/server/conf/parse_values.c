@@ -11,77 +11,40 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/format_units.h"
 #include "raftctl/lib/base/time_units.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/program/options.h"
 #include "raftd/server/conf/conf_mistakes.h"
 #include "raftd/server/os/net.h"
 
-#define KB 1024ull
-#define MB (1024 * KB)
-#define GB (1024 * MB)
-
 /* ---- values ----------------------------------------------------------- */
 
-/* A unit in which values are printed. */
-struct unit {
-	const char *name;
-	uint64_t factor;
-};
-
-static const struct unit unit_none[] = {
-    {"", 1},
-    {NULL, 0},
-};
-
-static const struct unit unit_size[] = {
-    {"", 1}, /* a number without a unit */
-    {"K", KB},
-    {"M", MB},
-    {"G", GB},
-    {NULL, 0},
-};
-
-static const struct unit unit_duration[] = {
-    {"us", 1000},
-    {"ms", MS_NS},
-    {"s", SECOND_NS},
-    {"m", 60 * SECOND_NS},
-    {"h", 3600 * SECOND_NS},
-    {NULL, 0},
-};
-
-static const struct unit *
-units_of(enum conf_type type)
-{
-	return type == CONF_DURATION ? unit_duration
-	       : type == CONF_SIZE   ? unit_size
-				     : unit_none;
-}
-
 const char *
-conf_format_quantity(char *buf, size_t size, enum conf_type type, uint64_t n)
+conf_format_quantity(
+    char text[FORMAT_UNITS_MAX], enum conf_type type, uint64_t n)
 {
-	const struct unit *u, *best = units_of(type);
+	static const struct unit sizes[] = {
+	    {"G", 1 << 30}, {"M", 1 << 20}, {"K", 1 << 10}, {"", 1}};
+	static const struct unit times[] = {{"h", 3600 * SECOND_NS},
+	    {"m", 60 * SECOND_NS}, {"s", SECOND_NS}, {"ms", MS_NS},
+	    {"us", 1000}};
+	const struct unit plain = {type == CONF_DURATION ? "s" : "", 1};
 
-	for (u = best; u->name != NULL; u++)
-		if (u->factor > best->factor && n >= u->factor &&
-		    n % u->factor == 0)
-			best = u;
-	(void)snprintf(buf, size, "%llu%s",
-	    (unsigned long long)(n / best->factor),
-	    n == 0 && type == CONF_DURATION ? "s" : best->name);
-	return buf;
+	if (n == 0 || (type != CONF_DURATION && type != CONF_SIZE))
+		return format_exact(n, &plain, text);
+	return type == CONF_SIZE ? format_exact(n, sizes, text)
+				 : format_exact(n - n % 1000, times, text);
 }
 
 static int
 fail_range(const struct conf_setting *s, const char *value, struct errtext *et)
 {
-	char low[32], high[32];
+	char low[FORMAT_UNITS_MAX], high[FORMAT_UNITS_MAX];
 
 	return errtext(et, -EINVAL, "'%.64s' is out of range: use %s to %s",
-	    value, conf_format_quantity(low, sizeof(low), s->type, s->min),
-	    conf_format_quantity(high, sizeof(high), s->type, s->max));
+	    value, conf_format_quantity(low, s->type, s->min),
+	    conf_format_quantity(high, s->type, s->max));
 }
 
 static int
@@ -224,7 +187,8 @@ next_item(const char **list, char *item, size_t size, struct errtext *et)
 }
 
 static int
-add_addresses(struct conf *c, const char *value, struct errtext *et)
+add_addresses(char (*list)[HOST_ADDR_MAX], unsigned *count, unsigned max,
+    const char *value, struct errtext *et)
 {
 	char item[HOST_ADDR_MAX];
 	struct net_addr addr;
@@ -233,30 +197,10 @@ add_addresses(struct conf *c, const char *value, struct errtext *et)
 		if (next_item(&value, item, sizeof(item), et) < 0 ||
 		    net_addr_parse(item, &addr, et) < 0)
 			return -EINVAL;
-		if (c->client_count == CONF_CLIENTS_MAX)
+		if (*count == max)
 			return errtext(et, -EINVAL,
-			    "the list has more than %d addresses",
-			    CONF_CLIENTS_MAX);
-		memcpy(c->client[c->client_count++], item, sizeof(item));
-	} while (*value != '\0');
-	return 0;
-}
-
-static int
-add_join_addresses(struct conf *c, const char *value, struct errtext *et)
-{
-	char item[HOST_ADDR_MAX];
-	struct net_addr addr;
-
-	do {
-		if (next_item(&value, item, sizeof(item), et) < 0 ||
-		    net_addr_parse(item, &addr, et) < 0)
-			return -EINVAL;
-		if (c->join_count == HOST_MEMBERS_MAX)
-			return errtext(et, -EINVAL,
-			    "the list has more than %d addresses",
-			    HOST_MEMBERS_MAX);
-		memcpy(c->join[c->join_count++], addr.text, sizeof(c->join[0]));
+			    "the list has more than %u addresses", max);
+		memcpy(list[(*count)++], addr.text, sizeof(addr.text));
 	} while (*value != '\0');
 	return 0;
 }
@@ -375,11 +319,13 @@ parse_value(struct conf *c, const struct conf_setting *s, const char *value,
 	case CONF_ADDRESS:
 		return parse_text(s, value, field, et);
 	case CONF_ADDRESSES:
-		return add_addresses(c, value, et);
+		return add_addresses(
+		    c->client, &c->client_count, CONF_CLIENTS_MAX, value, et);
 	case CONF_MEMBERS:
 		return add_members(c, value, et);
 	case CONF_JOIN:
-		return add_join_addresses(c, value, et);
+		return add_addresses(
+		    c->join, &c->join_count, HOST_MEMBERS_MAX, value, et);
 	case CONF_LISTENERS:
 		return add_listeners(c, value, et);
 	case CONF_DURATION:

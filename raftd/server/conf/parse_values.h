@@ -5,6 +5,7 @@
 #ifndef RAFTD_SERVER_CONF_PARSE_VALUES_H
 #define RAFTD_SERVER_CONF_PARSE_VALUES_H
 
+#include "raftctl/lib/base/format_units.h"
 #include "raftd/server/conf/conf.h"
 
 /* Set the defaults. */
@@ -21,8 +22,8 @@ int conf_set(struct conf *, const char *name, const char *value,
  */
 int conf_parse_options(struct conf *, int argc, char **argv, struct errtext *);
 int conf_read_environment(struct conf *, struct errtext *);
-/* Format `n` in the largest unit that gives a whole number.  Return `buf`. */
+/* Format `n` in the largest unit that gives a whole number.  Return `text`. */
 const char *conf_format_quantity(
-    char *buf, size_t size, enum conf_type, uint64_t n);
+    char text[FORMAT_UNITS_MAX], enum conf_type, uint64_t n);
 
 #endif

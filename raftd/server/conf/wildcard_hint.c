@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/lib/base/address.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/tcp_listener.h"
 #include "raftd/server/peers/resolve_host.h"
@@ -43,12 +44,12 @@ write_hint(
 	size_t len = 0;
 
 	if (net_addr_parse(conf_own_address(c), self, NULL) < 0 ||
-	    self->is_unix || net_addr_is_wildcard(self))
+	    self->is_unix || address_is_wildcard(self->text))
 		return false;
 	for (unsigned i = 0; i < count; i++)
 		if (all[i].advertised[0] == '\0' &&
 		    net_addr_parse(all[i].address, &a, NULL) == 0 &&
-		    net_addr_is_wildcard(&a) &&
+		    address_is_wildcard(a.text) &&
 		    !may_have_ipv6(all, count, a.port))
 			len += (size_t)snprintf(list + len, sizeof(list) - len,
 			    "%s'%s'", len > 0 ? ", " : "", all[i].setting);

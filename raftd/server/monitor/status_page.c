@@ -10,6 +10,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "raftctl/lib/base/address.h"
+#include "raftctl/lib/base/format_units.h"
 #include "raftctl/lib/wire/slow_trip.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/monitor/activity_curves.h"
@@ -73,18 +75,6 @@ put_escaped(struct mp_buf *b, struct mp_span s)
 			mp_put_fmt(b, "&#%d;", s.p[i]);
 		else
 			mp_put_raw(b, &s.p[i], 1);
-}
-
-static void
-put_bytes(struct mp_buf *b, uint64_t n)
-{
-	static const char *const unit[] = {"B", "KiB", "MiB", "GiB", "TiB"};
-	double x = (double)n;
-	int i = 0;
-
-	for (; x >= 1024 && i < 4; i++)
-		x /= 1024;
-	mp_put_fmt(b, x < 10 && i > 0 ? "%.1f %s" : "%.0f %s", x, unit[i]);
 }
 
 /* ---- reading ----------------------------------------------------------- */
@@ -420,34 +410,19 @@ put_problem_list(struct mp_buf *b, const struct page_facts *facts,
 
 /* ---- all servers ------------------------------------------------------- */
 
-static bool
-starts_with(struct mp_span s, const char *start)
-{
-	return s.len >= strlen(start) && memcmp(s.p, start, strlen(start)) == 0;
-}
-
-/*
- * Append the link to a server's status page.  If the server's HTTP address is a
- * wildcard, take the host from its peer address.
- */
+/* Append the link to a server's status page. */
 static void
 put_href(struct mp_buf *b, const struct mp_map *m)
 {
 	struct mp_span http = get_text(m, "http"), at = get_text(m, "address");
-	const uint8_t *port =
-	    http.len > 0 ? memrchr(http.p, ':', http.len) : NULL;
-	const uint8_t *end = at.len > 0 ? memrchr(at.p, ':', at.len) : NULL;
+	char text[ADDRESS_TEXT_MAX];
 
-	if (port == NULL || http.p[0] == '/')
+	(void)snprintf(text, sizeof(text), "%.*s", (int)http.len, http.p);
+	if (http.len == 0 || address_path(text) != NULL)
 		return;
-	if (end != NULL &&
-	    (starts_with(http, "0.0.0.0:") || starts_with(http, "[::]:")))
-		at.len = (size_t)(end - at.p);
-	else
-		at = mp_span(http.p, (size_t)(port - http.p));
+	(void)address_replace_wildcard(text, sizeof(text), at.p, at.len);
 	mp_put_fmt(b, " href=\"http://");
-	put_escaped(b, at);
-	put_escaped(b, mp_span(port, http.len - (size_t)(port - http.p)));
+	put_escaped(b, mp_span(text, strlen(text)));
 	mp_put_fmt(b, "/\"");
 }
 
@@ -562,12 +537,12 @@ put_rates(struct mp_buf *b, const struct activity *a)
 static void
 put_part(struct mp_buf *b, const char *title, uint64_t part, uint64_t whole)
 {
-	mp_put_fmt(b, "</div><div><dt>%s</dt><dd>", title);
-	put_bytes(b, part);
-	if (whole != 0) {
-		mp_put_fmt(b, " of ");
-		put_bytes(b, whole);
-	}
+	char text[FORMAT_UNITS_MAX];
+
+	mp_put_fmt(
+	    b, "</div><div><dt>%s</dt><dd>%s", title, format_size(part, text));
+	if (whole != 0)
+		mp_put_fmt(b, " of %s", format_size(whole, text));
 	mp_put_fmt(b, "</dd>");
 }
 

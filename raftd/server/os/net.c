@@ -15,6 +15,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/address.h"
 #include "raftctl/lib/base/spare_socket.h"
 #include "raftctl/lib/base/wait_for_kernel.h"
 #include "raftd/server/os/tcp_listener.h"
@@ -29,84 +30,23 @@
 /* never raise the limit of open descriptors above this */
 #define NET_DESCRIPTORS_MAX 1048576
 
-static int
-parse_port(const char *text, uint16_t *port)
-{
-	unsigned long n;
-	char *end;
-
-	if (text[0] < '0' || text[0] > '9')
-		return -EINVAL;
-	errno = 0;
-	n = strtoul(text, &end, 10);
-	if (errno != 0 || *end != '\0' || n > UINT16_MAX)
-		return -EINVAL;
-	*port = (uint16_t)n;
-	return 0;
-}
-
-static int
-parse_tcp(const char *text, struct net_addr *a, struct errtext *et)
-{
-	const char *colon = strrchr(text, ':'), *host = text;
-	size_t len;
-
-	if (strstr(text, "://") != NULL)
-		return errtext(et, -EINVAL,
-		    "address '%s' is a URL: write host:port, without a scheme",
-		    text);
-	if (colon == NULL)
-		return errtext(et, -EINVAL,
-		    "invalid address '%s': use unix:/path, /path or host:port",
-		    text);
-	len = (size_t)(colon - text);
-	if (text[0] == '[') {
-		if (len < 3 || text[len - 1] != ']')
-			return errtext(et, -EINVAL,
-			    "address '%s' has no closing ']'", text);
-		host++;
-		len -= 2;
-	} else if (memchr(text, ':', len) != NULL)
-		return errtext(et, -EINVAL,
-		    "address '%s': write IPv6 as [address]:port", text);
-	if (len == 0)
-		return errtext(et, -EINVAL, "address '%s' has no host", text);
-	if (parse_port(colon + 1, &a->port) < 0)
-		return errtext(et, -EINVAL,
-		    "address '%s' must end with a port from 0 to 65535", text);
-	memcpy(a->host, host, len);
-	a->host[len] = '\0';
-	return 0;
-}
-
 int
 net_addr_parse(const char *text, struct net_addr *out, struct errtext *et)
 {
 	struct net_addr a = {0};
-	const char *path = text;
-	int ret;
+	struct address parts;
 
 	if (strlen(text) >= sizeof(a.text))
 		return errtext(et, -EINVAL, "address is longer than %zu bytes",
 		    sizeof(a.text) - 1);
 	memcpy(a.text, text, strlen(text) + 1);
-	if (strncmp(text, "unix:", 5) == 0)
-		path = text + 5;
-	if (path != text || text[0] == '/') {
-		if (path[0] == '\0')
-			return errtext(
-			    et, -EINVAL, "address '%s' has no path", text);
-		if (strlen(path) >= sizeof(a.path))
-			return errtext(et, -EINVAL,
-			    "path of address '%s' is longer than %zu bytes",
-			    text, sizeof(a.path) - 1);
-		a.is_unix = true;
-		memcpy(a.path, path, strlen(path) + 1);
-	} else {
-		ret = parse_tcp(text, &a, et);
-		if (ret < 0)
-			return ret;
-	}
+	if (address_parse(text, &parts, et) < 0)
+		return -EINVAL;
+	a.is_unix = parts.path != NULL;
+	if (a.is_unix)
+		memcpy(a.path, parts.path, strlen(parts.path) + 1);
+	memcpy(a.host, parts.host, strlen(parts.host) + 1);
+	a.port = parts.port;
 	*out = a;
 	return 0;
 }
@@ -160,14 +100,6 @@ net_get_own_ip(int fd, char ip[INET6_ADDRSTRLEN])
 	ip[0] = '\0';
 	if (getsockname(fd, &s.sa, &s.len) == 0)
 		net_sock_ip(&s, ip);
-}
-
-bool
-net_addr_is_wildcard(const struct net_addr *addr)
-{
-	struct net_sock s;
-
-	return net_addr_numeric(addr, &s) == 0 && net_sock_is_wildcard(&s);
 }
 
 bool

@@ -55,7 +55,6 @@ bool net_addr_is_local(const struct net_addr *);
  */
 int net_addr_numeric(const struct net_addr *, struct net_sock *);
 /* Return true for the hosts 0.0.0.0 and [::]. */
-bool net_addr_is_wildcard(const struct net_addr *);
 bool net_sock_is_wildcard(const struct net_sock *);
 bool net_sock_is_loopback(const struct net_sock *);
 /* Format the IP address of a socket.  Set `ip` to "" if it has none. */

@@ -9,6 +9,7 @@
 #include "raftctl/lib/wire/blocks.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/kv/store/kvstore.h"
+#include "raftd/fsm/write_result.h"
 
 #define KEY mp_span(REGISTRY_BLOCKS, sizeof(REGISTRY_BLOCKS) - 1)
 
@@ -109,10 +110,7 @@ blockmethods_block(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 	}
 	if (reply == NULL)
 		return WIRE_OK;
-	mp_put_map(reply, 3);
-	mp_put_kv_u64(reply, "rev", f->rev);
-	mp_put_kv_u64(reply, "group", f->group);
-	mp_put_kv_bool(reply, "duplicate", false);
+	write_result_begin(reply, f->rev, f->group, 0);
 	return WIRE_OK;
 }
 

@@ -4,6 +4,7 @@
 #include "raftd/fsm/kv/store/erase_history.h"
 
 #include "raftd/fsm/kv/store/kvstore.h"
+#include "raftd/fsm/write_result.h"
 
 enum wire_status
 erase_history(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
@@ -22,10 +23,7 @@ erase_history(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 	f->last_deleted = f->applied;
 	if (reply == NULL)
 		return WIRE_OK;
-	mp_put_map(reply, 4);
-	mp_put_kv_u64(reply, "rev", f->rev);
-	mp_put_kv_u64(reply, "group", f->group);
-	mp_put_kv_bool(reply, "duplicate", false);
+	write_result_begin(reply, f->rev, f->group, 1);
 	mp_put_kv_u64(reply, "compacted", f->compacted);
 	return WIRE_OK;
 }

@@ -4,6 +4,7 @@
 #include "raftd/fsm/kv/store/level.h"
 
 #include "raftd/fsm/kv/store/restored_cluster.h"
+#include "raftd/fsm/write_result.h"
 
 void
 level_enter(struct fsm *f, struct fsm_rules rules)
@@ -76,10 +77,7 @@ level_upgrade_streams(struct fsm *f, const struct kv_args *a,
 	f->rules.streams_upgraded = true;
 	if (reply == NULL)
 		return WIRE_OK;
-	mp_put_map(reply, 4);
-	mp_put_kv_u64(reply, "rev", f->rev);
-	mp_put_kv_u64(reply, "group", f->group);
-	mp_put_kv_bool(reply, "duplicate", false);
+	write_result_begin(reply, f->rev, f->group, 1);
 	mp_put_kv_bool(reply, "changed", changes);
 	return WIRE_OK;
 }
