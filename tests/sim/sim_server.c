@@ -674,7 +674,7 @@ vary_options(const struct server *s, struct host_options *o)
 	o->slow_ns = ONE_OF(&p, 0, 1000000);
 	o->history_bytes = ONE_OF(&p, 0, 1000, 1 << 20);
 	o->history_ns = ONE_OF(&p, 0, SIM_S, 100 * SIM_S);
-	o->watch_work_max = ONE_OF(&p, 0, 2000, 40000);
+	o->watch_work_max = ONE_OF(&p, 0, 2000, 320000);
 }
 
 static void

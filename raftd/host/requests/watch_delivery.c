@@ -12,7 +12,12 @@
 /* The work of each step.  A byte of an event counts as 1. */
 #define WORK_SCAN 128
 #define WORK_EVENT 256
-#define WORK_WRITE 8192 /* the system call for a connection's first event */
+/*
+ * A connection's first event costs a TLS record, a system call and a packet.
+ * Together they take up to 55 microseconds on a virtual machine.  With a lower
+ * value, the turns of a crowd take so long that the peers see slow links.
+ */
+#define WORK_WRITE 65536
 /* Watchers of one change that stay live when the budget is used up. */
 #define CROWD_MAX 4
 /* See skip_other_keys(). */

@@ -28,7 +28,7 @@
 /* The cache of events is emptied if it was not used for this long. */
 #define CACHE_IDLE_NS 1000000000u
 /* Most parts of the budget for catching up.  Each must be worth a write. */
-#define SHARES_MAX 256
+#define SHARES_MAX 16
 #define HOLD_WEIGHT (2 * (uint64_t)FSM_HISTORY_WEIGHT)
 /* interval at which slow clients and due heartbeats are checked */
 #define CHECK_NS (20u * 1000 * 1000)
@@ -571,7 +571,7 @@ serve_behind(struct host *h)
 	const uint32_t shares = left < SHARES_MAX ? left : SHARES_MAX;
 	/* This work can fill each turn for minutes.  With longer turns, the
 	 * peers would see slow links, and the leader would hand over. */
-	const uint64_t budget = watch_budget(h) / 2;
+	const uint64_t budget = watch_budget(h) / 4;
 	struct watcher *w, *next = TAILQ_FIRST(&ws->behind);
 	bool more;
 

@@ -9,9 +9,9 @@
  * client has not read for a while.  Such a watcher gets the changes from the
  * history, as fast as the client reads them.  A muted watcher gets no changes.
  *
- * Each turn has a budget of WATCH_WORK_MAX for the live watchers, and half as
- * much for the watchers that are behind.  When the live watchers have used up
- * their budget, any large group of watchers of the same key falls behind, so
+ * Each turn has a budget of WATCH_WORK_MAX for the live watchers, and a quarter
+ * of that for the watchers that are behind.  When the live watchers have used
+ * up their budget, any large group of watchers of the same key falls behind, so
  * that it does not delay others.  When they have used twice their budget, the
  * remaining changes wait for the next turn.  The history keeps the changes that
  * were postponed, but only up to a limit.

@@ -13,7 +13,7 @@
 #include "tests/common/suite.h"
 
 #define CHANGES_MAX 64
-#define SENT_MAX 256
+#define SENT_MAX 2048
 #define ME 7
 #define OTHER 100 /* a client whose messages do not matter */
 
@@ -724,6 +724,26 @@ START_TEST(test_crowd_is_served_in_turns_and_delays_nobody)
 }
 END_TEST
 
+/* At 55 microseconds each, 400 writes stay below the delay of a slow link. */
+START_TEST(test_turn_writes_to_a_limited_number_of_connections)
+{
+	const unsigned count = 1000;
+
+	for (unsigned i = 0; i < count; i++)
+		watch("a", false, 0, 0);
+	for (unsigned i = 0; turn(1) == host.now.mono_ns; i++)
+		ck_assert_uint_lt(i, count);
+	sents = 0;
+	put("a", false);
+	for (unsigned before = 0; sents < count; before = sents) {
+		turn(1);
+		ck_assert_uint_gt(sents, before);
+		ck_assert_uint_le(sents - before, 400);
+	}
+	ck_assert_uint_eq(count_sent("put a 1"), count);
+}
+END_TEST
+
 START_TEST(test_pass_continues_in_the_next_turn)
 {
 	start_crowd(200);
@@ -937,6 +957,7 @@ main(void)
 	tcase_add_test(t, test_stale_watch_works_without_a_leader);
 	tcase_add_test(t, test_quiet_watch_survives_a_loaded_state);
 	tcase_add_test(t, test_crowd_is_served_in_turns_and_delays_nobody);
+	tcase_add_test(t, test_turn_writes_to_a_limited_number_of_connections);
 	tcase_add_test(t, test_pass_continues_in_the_next_turn);
 	tcase_add_test(t, test_hold_ends_after_many_newer_changes);
 	tcase_add_test(t, test_hold_lasts_while_new_watchers_read_the_revision);
