@@ -16,7 +16,7 @@
 #include "raftd/server/children/local_registry.h"
 #include "raftwal/directory/registry_note.h"
 
-#define FIELDS_MAX 256 /* of a log line */
+#define FIELDS_MAX 512 /* of a log line */
 /*
  * If a group has never reported its members and is at most this old, this
  * server may start it even though the server has no files for the group.
