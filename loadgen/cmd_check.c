@@ -28,6 +28,7 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/utf8.h"
 #include "raftctl/lib/program/options.h"
 #include "raftctl/lib/program/output.h"
 
@@ -253,13 +254,9 @@ parse_check_options(struct check *c, int argc, char **argv)
 /* --- output --- */
 
 static bool
-is_utf8(const struct intern_item *it)
+is_binary(const struct intern_item *it)
 {
-	json_t *s = json_stringn((const char *)it->data, it->len);
-	bool yes = s != NULL;
-
-	json_decref(s);
-	return yes;
+	return it != NULL && !utf8_is_valid(it->data, it->len);
 }
 
 /*
@@ -269,16 +266,11 @@ is_utf8(const struct intern_item *it)
 static json_t *
 item_json(const struct intern_item *it, bool as_b64)
 {
-	json_t *o, *v = NULL;
-
 	if (it == NULL)
 		return json_null();
-	o = json_object();
-	if (o != NULL && output_set_bytes(o, "v", mp_span(it->data, it->len),
-			     as_b64 ? OUTPUT_BASE64 : OUTPUT_AUTO) == 0)
-		v = json_incref(json_object_get(o, as_b64 ? "v_b64" : "v"));
-	json_decref(o);
-	return v;
+	return as_b64 ? jsontext_base64(it->data, it->len)
+		      : json_stringn(
+			    it->len > 0 ? (const char *)it->data : "", it->len);
 }
 
 static const struct intern_item *
@@ -294,7 +286,7 @@ value_of(const struct history *h, uint32_t value)
 static json_t *
 text_or_base64(const struct intern_item *it)
 {
-	return item_json(it, it != NULL && !is_utf8(it));
+	return item_json(it, is_binary(it));
 }
 
 /* Return the steps of a transaction: [["read","x","1"],...] */
@@ -328,7 +320,7 @@ set_value(json_t *o, const struct history *h, const struct history_op *op)
 	a = value_of(h, op->f == HISTORY_GET ? op->out : op->arg);
 	if (op->f == HISTORY_CAS)
 		b = value_of(h, op->arg2);
-	as_b64 = (a != NULL && !is_utf8(a)) || (b != NULL && !is_utf8(b));
+	as_b64 = is_binary(a) || is_binary(b);
 	v = item_json(a, as_b64);
 	if (op->f == HISTORY_CAS)
 		v = json_pack("[o,o]", v, item_json(b, as_b64));
@@ -460,7 +452,7 @@ detail_json(const struct check *c, const struct result *a)
 	if (a->window_n == 0)
 		return json_null();
 	key = find_key(c, a);
-	as_b64 = key != NULL && !is_utf8(key);
+	as_b64 = is_binary(key);
 	call = is_calls ? c->calls.calls[a->culprit].call
 			: c->h.ops[a->culprit].call;
 	ret = is_calls ? c->calls.calls[a->culprit].ret

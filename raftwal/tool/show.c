@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/utf8.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/wire.h"
 
@@ -244,17 +245,6 @@ line_add(struct line *l, const char *text, size_t len)
 	l->buf[l->len] = '\0';
 }
 
-/* Return the length of the first character if it is printable UTF-8, or 0. */
-static size_t
-printable_len(const uint8_t *p, size_t len)
-{
-	const size_t n = wire_utf8_len(p, len);
-
-	if (*p < 0x80)
-		return *p >= ' ' && *p < 127;
-	return n == 2 && *p == 0xc2 && p[1] < 0xa0 ? 0 : n;
-}
-
 /* Add as many whole characters as fit, and escape all other bytes. */
 static void
 line_escaped(struct line *l, struct mp_span b)
@@ -263,7 +253,7 @@ line_escaped(struct line *l, struct mp_span b)
 
 	for (size_t i = 0, n; i < b.len && l->len + escape_len < l->size;
 	     i += n == 0 ? 1 : n) {
-		n = printable_len(b.p + i, b.len - i);
+		n = utf8_printable_len(b.p + i, b.len - i);
 		if (n == 0)
 			(void)snprintf(
 			    l->buf + l->len, escape_len + 1, "\\x%02x", b.p[i]);

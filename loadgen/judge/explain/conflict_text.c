@@ -6,6 +6,8 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "raftctl/lib/base/utf8.h"
+
 /* A longer value appears as its head, its tail, its length and its hash. */
 #define VALUE_LEN_MAX 64
 #define HEAD_LEN 16
@@ -13,60 +15,28 @@
 
 /* ---- keys and values ---------------------------------------------------- */
 
-/*
- * Decode a printable character of several bytes.  Return its length, or 0 if
- * the bytes are not such a character in UTF-8.
- */
-static size_t
-decode_char(const uint8_t *p, size_t len, uint32_t *code)
-{
-	static const uint32_t min[] = {[2] = 0xa0, 0x800, 0x10000};
-	size_t n = p[0] >= 0xf0 ? 4 : p[0] >= 0xe0 ? 3 : 2;
-
-	if (p[0] < 0xc0 || p[0] > 0xf4 || n > len)
-		return 0;
-	*code = p[0] & (0x7fu >> n);
-	for (size_t i = 1; i < n; i++) {
-		if ((p[i] & 0xc0) != 0x80)
-			return 0;
-		*code = *code << 6 | (p[i] & 0x3fu);
-	}
-	/* Reject surrogates, and the controls that reorder the text. */
-	if ((*code >= 0xd800 && *code <= 0xdfff) ||
-	    (*code >= 0x2028 && *code <= 0x202e) ||
-	    (*code >= 0x2066 && *code <= 0x2069))
-		return 0;
-	return *code >= min[n] && *code <= 0x10ffff ? n : 0;
-}
-
 static void
 put_escaped(const struct conflict_writer *w, const uint8_t *p, size_t len)
 {
 	uint32_t code;
-	size_t n;
 
-	for (size_t i = 0; i<len; i += n> 0 ? n : 1) {
-		n = decode_char(p + i, len - i, &code);
-		if (n == 0 && (p[i] < 0x20 || p[i] >= 0x7f)) {
+	for (size_t i = 0, n; i < len; i += n) {
+		n = utf8_decode(p + i, len - i, &code);
+		/* Also escape the controls that reorder the text. */
+		if (utf8_printable_len(p + i, len - i) == 0 ||
+		    (code >= 0x2028 && code <= 0x202e) ||
+		    (code >= 0x2066 && code <= 0x2069)) {
 			fprintf(w->out, "\\x%02x", p[i]);
+			n = 1;
 			continue;
 		}
 		if (p[i] == '"' || p[i] == '\\')
 			fputc('\\', w->out);
-		if (w->is_html && (n > 0 || strchr("&<>\"'", p[i]) != NULL))
-			fprintf(w->out, "&#%u;", n > 0 ? code : p[i]);
+		if (w->is_html && (n > 1 || strchr("&<>\"'", p[i]) != NULL))
+			fprintf(w->out, "&#%u;", code);
 		else
-			fwrite(p + i, 1, n > 0 ? n : 1, w->out);
+			fwrite(p + i, 1, n, w->out);
 	}
-}
-
-/* Move an offset back to the start of a UTF-8 character. */
-static size_t
-char_start(const uint8_t *p, size_t at)
-{
-	for (int i = 0; i < 3 && (p[at] & 0xc0) == 0x80; i++)
-		at--;
-	return at;
 }
 
 void
@@ -78,9 +48,9 @@ conflict_put_bytes(
 
 	fputs(w->is_html ? "<code>\"" : "\"", w->out);
 	put_escaped(
-	    w, it->data, is_long ? char_start(it->data, HEAD_LEN) : it->len);
+	    w, it->data, is_long ? utf8_start(it->data, HEAD_LEN) : it->len);
 	if (is_long) {
-		tail = char_start(it->data, it->len - TAIL_LEN);
+		tail = utf8_start(it->data, it->len - TAIL_LEN);
 		fputs("...", w->out);
 		put_escaped(w, it->data + tail, it->len - tail);
 	}

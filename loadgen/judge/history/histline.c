@@ -9,6 +9,7 @@
 
 #include "raftctl/lib/base/base64.h"
 #include "raftctl/lib/base/json_escape.h"
+#include "raftctl/lib/base/utf8.h"
 
 struct cursor {
 	const char *p, *end;
@@ -78,37 +79,6 @@ accept_word(struct cursor *c, const char *word)
 	return true;
 }
 
-/* Return the length of the UTF-8 sequence at p, or 0 if it is invalid. */
-static size_t
-utf8_len(const uint8_t *p, size_t left)
-{
-	static const uint32_t min[5] = {0, 0, 0x80, 0x800, 0x10000};
-	uint32_t cp;
-	size_t n, i;
-
-	if (p[0] < 0x80)
-		return 1;
-	if (p[0] >= 0xc2 && p[0] < 0xe0)
-		n = 2;
-	else if (p[0] >= 0xe0 && p[0] < 0xf0)
-		n = 3;
-	else if (p[0] >= 0xf0 && p[0] < 0xf5)
-		n = 4;
-	else
-		return 0;
-	if (left < n)
-		return 0;
-	cp = p[0] & (0x7fu >> n);
-	for (i = 1; i < n; i++) {
-		if ((p[i] & 0xc0) != 0x80)
-			return 0;
-		cp = cp << 6 | (p[i] & 0x3fu);
-	}
-	if (cp < min[n] || cp > 0x10ffff || (cp >= 0xd800 && cp < 0xe000))
-		return 0;
-	return n;
-}
-
 static int
 parse_escape(struct cursor *c)
 {
@@ -145,6 +115,7 @@ parse_string_rest(struct cursor *c, struct span *s)
 {
 	const char *start = c->p;
 	uint8_t *out = NULL;
+	uint32_t code;
 	size_t n;
 
 	while (c->p < c->end && *c->p != '"') {
@@ -166,7 +137,7 @@ parse_string_rest(struct cursor *c, struct span *s)
 		}
 		if ((uint8_t)*c->p < 0x20)
 			return parse_error(c, "control character in a string");
-		n = utf8_len((const uint8_t *)c->p, (size_t)(c->end - c->p));
+		n = utf8_decode(c->p, (size_t)(c->end - c->p), &code);
 		if (n == 0)
 			return parse_error(c, "invalid UTF-8 in a string");
 		if (out != NULL) {

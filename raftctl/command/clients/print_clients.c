@@ -11,6 +11,7 @@
 #include <sys/param.h>
 
 #include "raftctl/command/clients/rank_clients.h"
+#include "raftctl/lib/base/utf8.h"
 #include "raftctl/lib/program/fit_terminal.h"
 
 /* With these limits, a name, any address and one figure fit into 80 columns. */
@@ -96,9 +97,8 @@ cut_text(json_t *row, const char *key, size_t max)
 
 	if (get_width(row, key) <= max)
 		return;
-	while ((text[len] & 0xc0) == 0x80 || /* within a character */
-	       output_text_width(text, len) > max - strlen("..."))
-		len--;
+	while (output_text_width(text, len) > max - strlen("..."))
+		len = utf8_start(text, len - 1);
 	(void)json_object_set_new(
 	    row, key, json_sprintf("%.*s...", (int)len, text));
 }

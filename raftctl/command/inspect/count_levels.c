@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/lib/base/utf8.h"
+
 /*
  * The server reports only the deepest levels.  Those above them stay open until
  * a name with another beginning arrives.
@@ -186,34 +188,23 @@ count_levels(struct cli *cli, const struct level_query *q, level_cb *cb,
 
 /* ---- texts for people ---------------------------------------------------- */
 
-/* Return true for UTF-8 without the control characters of C0 and C1. */
-static bool
-is_printable(struct mp_span s)
-{
-	json_t *text = json_stringn((const char *)s.p, s.len);
-	bool is = text != NULL;
-
-	json_decref(text);
-	for (size_t i = 0; is && i < s.len; i++)
-		is = s.p[i] >= 0x20 && s.p[i] != 0x7f &&
-		     (s.p[i] != 0xc2 || s.p[i + 1] >= 0xa0);
-	return is;
-}
-
 void
 level_text(const struct level *l, char text[LEVEL_TEXT_MAX])
 {
 	/* This leaves room for one more character, and for the dots. */
 	const size_t len_max = LEVEL_TEXT_MAX - sizeof("\\xNN...");
-	bool is_text;
-	size_t len = 0, i;
+	bool is_text = true;
+	size_t len = 0, i, n;
 
 	if (l->name.p == NULL || l->depth == 0) {
 		(void)snprintf(text, LEVEL_TEXT_MAX, "%s",
 		    l->depth == 0 ? "(total)" : "(leases without keys)");
 		return;
 	}
-	is_text = is_printable(l->name);
+	for (i = 0; is_text && i < l->name.len; i += n) {
+		n = utf8_printable_len(l->name.p + i, l->name.len - i);
+		is_text = n > 0;
+	}
 	for (i = 0; i < l->name.len; i++) {
 		const uint8_t c = l->name.p[i];
 

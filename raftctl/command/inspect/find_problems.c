@@ -14,6 +14,7 @@
 #include "raftctl/command/inspect/check_groups.h"
 #include "raftctl/command/inspect/check_links.h"
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/utf8.h"
 #include "raftctl/lib/program/fit_terminal.h"
 
 #define ASK_MS_MAX 1000 /* timeout of one request */
@@ -283,11 +284,7 @@ get_row_len(const char *detail, size_t len_max)
 			return i;
 		blank = i;
 	}
-	if (blank > 0)
-		return blank;
-	while ((detail[len_max] & 0xc0) == 0x80) /* within a character */
-		len_max--;
-	return len_max;
+	return blank > 0 ? blank : utf8_start(detail, len_max);
 }
 
 /*

@@ -13,6 +13,7 @@
 #include "raftctl/command/topics/append_entries.h"
 #include "raftctl/command/topics/stream_tail.h"
 #include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/utf8.h"
 
 #define TTL_MS_MIN 1000
 #define DAY_MS (UINT64_C(24) * 3600 * 1000)
@@ -326,15 +327,12 @@ parse_job_options(struct cli *cli, int argc, char **argv, struct job_args *a)
 static bool
 set_queue(struct job_args *a, const char *name)
 {
-	json_t *text = json_string(name); /* NULL unless it is valid UTF-8 */
-	const bool is_text = text != NULL;
-
-	json_decref(text);
 	(void)snprintf(a->prefix, sizeof(a->prefix), JOBS_PREFIX "%s%s",
 	    name != NULL ? name : "", name != NULL ? "/" : "");
 	a->queue.name = name;
 	a->queue.prefix = mp_span(a->prefix, strlen(a->prefix));
-	return name == NULL || (is_text && job_key_is_queue(a->queue.prefix));
+	return name == NULL || (utf8_is_valid(name, strlen(name)) &&
+				   job_key_is_queue(a->queue.prefix));
 }
 
 static int

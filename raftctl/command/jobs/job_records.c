@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "raftctl/lib/base/array.h"
+#include "raftctl/lib/base/utf8.h"
 
 /* ---- reads --------------------------------------------------------------- */
 
@@ -304,7 +305,7 @@ job_put_name(struct mp_buf *b, const char *field, const char *field_b64,
     struct mp_span name)
 {
 	/* A str ignores --encoding, and becomes base64 if it is not text. */
-	mp_put_str(b, jsonwriter_is_text(name) ? field : field_b64);
+	mp_put_str(b, utf8_is_valid(name.p, name.len) ? field : field_b64);
 	mp_put_strn(b, name.p, name.len);
 }
 

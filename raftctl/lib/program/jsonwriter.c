@@ -11,6 +11,7 @@
 
 #include "raftctl/lib/base/base64.h"
 #include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/utf8.h"
 #include "raftctl/lib/wire/wire.h"
 
 #define EXACT_INTEGER_MAX (UINT64_C(1) << 53) /* in jq and JavaScript */
@@ -44,22 +45,6 @@ load_word(const uint8_t *p)
 
 	memcpy(&word, p, sizeof(word));
 	return word;
-}
-
-bool
-jsonwriter_is_text(struct mp_span s)
-{
-	for (size_t i = 0, n; i < s.len; i += n) {
-		if (s.len - i >= 8 &&
-		    (load_word(s.p + i) & EACH_BYTE(0x80)) == 0)
-			n = 8;
-		else
-			n = s.p[i] < 0x80 ? 1
-					  : wire_utf8_len(s.p + i, s.len - i);
-		if (n == 0)
-			return false;
-	}
-	return true;
 }
 
 /* Return true if one of the eight bytes is less than n, which is below 128. */
@@ -166,7 +151,7 @@ static const struct form {
 static const struct form *
 select_form(struct mp_span s, enum output_encoding encoding)
 {
-	if (encoding == OUTPUT_AUTO && !jsonwriter_is_text(s))
+	if (encoding == OUTPUT_AUTO && !utf8_is_valid(s.p, s.len))
 		encoding = OUTPUT_BASE64;
 	return &forms[encoding];
 }
@@ -366,9 +351,9 @@ put_pair(
 	uint8_t room[VERBATIM_NAME_LEN_MAX];
 	struct mp_span name, bytes;
 
-	if (w->is_verbatim
-		? read_verbatim_name(c, room, &name) < 0
-		: mp_read_bytes(c, &name) < 0 || !jsonwriter_is_text(name))
+	if (w->is_verbatim ? read_verbatim_name(c, room, &name) < 0
+			   : mp_read_bytes(c, &name) < 0 ||
+				 !utf8_is_valid(name.p, name.len))
 		return -EPROTO;
 	if (cb != NULL && cb(w, name, c, ctx))
 		return 0;

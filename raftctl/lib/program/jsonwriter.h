@@ -70,8 +70,6 @@ typedef bool jsonwriter_member_cb(
 int jsonwriter_members(
     struct jsonwriter *, struct mp_cur *, jsonwriter_member_cb *, void *ctx);
 
-/* Return true if the bytes are UTF-8, and can therefore be a JSON string. */
-bool jsonwriter_is_text(struct mp_span);
 /* Append a quoted string.  Bytes above 127 are copied without a check. */
 void jsonwriter_put_string(struct mp_buf *, struct mp_span);
 /* Append a quoted string with the bytes in base64. */

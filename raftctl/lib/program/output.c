@@ -18,6 +18,7 @@
 #include <wchar.h>
 
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/utf8.h"
 #include "raftctl/lib/program/output_spool.h"
 
 #define NAME_MAX_LEN 64 /* field name, including a suffix such as _b64 */
@@ -489,11 +490,8 @@ cell_text(json_t *v, enum output_format format)
 		return NULL;
 	}
 	len = hide_controls(text, len);
-	if (format != OUTPUT_RAW && len > CELL_MAX) {
-		for (len = CELL_MAX; (text[len] & 0xc0) == 0x80; len--)
-			continue;
-		text[len] = '\0';
-	}
+	if (format != OUTPUT_RAW && len > CELL_MAX)
+		text[utf8_start(text, CELL_MAX)] = '\0';
 	return text;
 }
 
@@ -502,15 +500,14 @@ static size_t
 get_character_width(const char *s, size_t len)
 {
 	static locale_t utf8;
-	mbstate_t state = {0};
 	locale_t before;
-	wchar_t c;
+	uint32_t code;
 	int width;
 
 	if (utf8 == NULL)
 		utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", NULL);
 	before = uselocale(utf8);
-	width = mbrtowc(&c, s, len, &state) <= len ? wcwidth(c) : -1;
+	width = utf8_decode(s, len, &code) > 0 ? wcwidth((wchar_t)code) : -1;
 	(void)uselocale(before);
 	return width < 0 ? 1 : (size_t)width;
 }
@@ -578,8 +575,7 @@ cut_cell(char *text, size_t width)
 		return;
 	len -= strlen(dots);
 	do {
-		while (len > 0 && (text[len] & 0xc0) == 0x80)
-			len--;
+		len = utf8_start(text, len);
 		memcpy(text + len, dots, sizeof(dots));
 	} while (width_of(text) > width && len-- > 0);
 }

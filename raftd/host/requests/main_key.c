@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "raftctl/lib/base/utf8.h"
 #include "raftd/fsm/fsm.h"
 
 struct first_keys {
@@ -50,11 +51,8 @@ main_key_find(const struct fsm_ops *ops, struct mp_span method,
 		return;
 	if (mp_read_bytes(&cur, &key) < 0 || key.len == 0)
 		key = find_touched(ops, method, params);
-	len = key.len < MAIN_KEY_MAX ? key.len : MAIN_KEY_MAX;
-	/* Keep text valid: a character of UTF-8 has up to three more bytes. */
-	while (len < key.len && len > MAIN_KEY_MAX - 3 &&
-	       (key.p[len] & 0xc0) == 0x80)
-		len--;
+	len =
+	    key.len <= MAIN_KEY_MAX ? key.len : utf8_start(key.p, MAIN_KEY_MAX);
 	if (len > 0)
 		memcpy(out->bytes, key.p, len);
 	out->len = (uint8_t)len;

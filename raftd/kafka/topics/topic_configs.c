@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/lib/base/utf8.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/topics/batch_limit.h"
@@ -92,13 +93,12 @@ configs_list_defaults(const struct kafka *k, config_cb *put, void *ctx)
 const char *
 configs_name_refusal(struct request *r, struct mp_span name, const char *why)
 {
-	size_t len = name.len < QUOTED_LEN_MAX ? name.len : QUOTED_LEN_MAX;
+	const size_t len = name.len <= QUOTED_LEN_MAX
+			       ? name.len
+			       : utf8_start(name.p, QUOTED_LEN_MAX);
 	char text[QUOTED_LEN_MAX + 200];
 	struct mp_span copy;
 
-	/* Do not split a character of UTF-8. */
-	while (len > 0 && len < name.len && (name.p[len] & 0xc0) == 0x80)
-		len--;
 	(void)snprintf(text, sizeof(text), "cannot set '%.*s': %s", (int)len,
 	    len > 0 ? (const char *)name.p : "", why);
 	copy = request_copy(r, mp_span(text, strlen(text) + 1));

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/utf8.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/os/log_thread.h"
 
@@ -272,20 +273,6 @@ log_limit_count(struct log_limit *l, unsigned max, uint64_t now_ns)
 	return true;
 }
 
-/*
- * Return the length of a character, or 0 for a control character or invalid
- * UTF-8.  One invalid byte would make grep(1) treat the whole log as binary.
- */
-static size_t
-get_printable_len(const uint8_t *p, size_t len)
-{
-	const size_t n = wire_utf8_len(p, len);
-
-	return *p < ' ' || *p == 0x7f || (n == 2 && *p == 0xc2 && p[1] < 0xa0)
-		   ? 0
-		   : n;
-}
-
 const char *
 log_quote(char *buf, size_t size, const char *value)
 {
@@ -312,7 +299,8 @@ log_quote_bytes(char *buf, size_t size, struct mp_span value)
 	 * NUL. */
 	for (size_t i = 0; i < value.len && len + 6 <= size; i++) {
 		const uint8_t *p = value.p + i;
-		const size_t n = get_printable_len(p, value.len - i);
+		/* An invalid byte would make grep(1) call the log binary. */
+		const size_t n = utf8_printable_len(p, value.len - i);
 
 		if (*p == '"' || *p == '\\') {
 			buf[len++] = '\\';
