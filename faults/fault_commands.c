@@ -631,14 +631,13 @@ cmd_run(struct options *o, int argc, char **argv)
 {
 	static struct plan plan;
 	struct errtext et = {""};
-	size_t len;
 	char *text;
 	int ret;
 
 	if (argc != 1)
 		return fail_usage(
 		    "run: expected exactly one scenario file", NULL);
-	ret = text_load(argv[0], PLAN_TEXT_MAX, &text, &len, &et);
+	ret = text_load(argv[0], PLAN_TEXT_MAX, TEXT_COMMENTED, &text, &et);
 	if (ret < 0 && ret != -EBADMSG && ret != -EIO && ret != -EFBIG) {
 		(void)fprintf(stderr, "faults: %s\n", et.text);
 		return EX_NOINPUT;

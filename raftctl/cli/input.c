@@ -69,8 +69,7 @@ cli_read_json(struct cli *cli, const char *name, size_t flags, json_t **out)
 {
 	struct errtext et = {""};
 	char *text;
-	size_t len;
-	int r = text_load(name, JSON_LEN_MAX, &text, &len, &et);
+	int r = text_load(name, JSON_LEN_MAX, TEXT_PLAIN, &text, &et);
 
 	if (r == -EBADMSG || r == -EFBIG)
 		return cli_fail(cli, WIRE_DATA, "%s", et.text);
@@ -80,7 +79,7 @@ cli_read_json(struct cli *cli, const char *name, size_t flags, json_t **out)
 		    r == -EIO ? CLI_EXIT_IO : CLI_EXIT_INPUT,
 		    r == -EIO ? "read" : "open", name);
 	}
-	*out = jsontext_parse(text, len, 1, flags, &et);
+	*out = jsontext_parse(text, strlen(text), 1, flags, &et);
 	free(text);
 	return *out != NULL
 		   ? -1

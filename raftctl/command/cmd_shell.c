@@ -255,11 +255,6 @@ read_character(EditLine *el, wchar_t *c)
 		if (n != 1)
 			return (int)n;
 		len = mbrtowc(c, &byte, 1, &state);
-		if (len == (size_t)-1) {
-			/* The byte may begin the next character. */
-			state = (mbstate_t){0};
-			len = mbrtowc(c, &byte, 1, &state);
-		}
 		if (len == (size_t)-1)
 			state = (mbstate_t){0};
 	} while (len > 1);
@@ -491,33 +486,23 @@ next_line(struct shell *s, const struct shell_input *in, struct mp_buf *b,
 	return got > 0 && !b->failed;
 }
 
-/*
- * Remove a byte-order mark and a carriage return, and end the line with a NUL.
- * Return a negative number if the line can be run, else the exit status.
- */
+/* Return a negative number if the line can be run, else the exit status. */
 static int
 clean_line(struct shell *s, struct mp_buf *b, unsigned number, bool is_complete)
 {
 	struct errtext et = {""};
-	int mark = 0;
 
 	if (!is_complete)
 		return cli_fail(s->cli, WIRE_DATA,
 		    "line %u is longer than %u bytes, and is not run", number,
 		    LINE_LEN_MAX);
-	if (number == 1)
-		mark = text_mark((const char *)b->data, b->len, &et);
-	if (mark < 0)
-		return cli_fail(s->cli, WIRE_DATA, "%s", et.text);
-	if (b->len > 0 && memchr(b->data, '\0', b->len) != NULL)
-		return cli_fail(s->cli, WIRE_DATA,
-		    "line %u contains a NUL byte, and is not run", number);
-	if (b->len > 0 && b->data[b->len - 1] == '\r')
-		b->len--;
 	mp_put_raw(b, "", 1);
 	if (b->failed)
 		return cli_fail(s->cli, WIRE_BUG, "out of memory");
-	memmove(b->data, b->data + mark, b->len - (size_t)mark);
+	/* The words are bytes, like the operands of a command. */
+	if (text_clean((char *)b->data, b->len - 1, TEXT_BYTES, number, &et) <
+	    0)
+		return cli_fail(s->cli, WIRE_DATA, "%s", et.text);
 	return -1;
 }
 

@@ -204,10 +204,9 @@ make_headers(
 {
 	char *token;
 	json_t *line;
-	size_t len;
 
-	if (text_load(KUBE_ACCOUNT "token", TOKEN_LEN_MAX, &token, &len, et) <
-	    0)
+	if (text_load(KUBE_ACCOUNT "token", TOKEN_LEN_MAX, TEXT_PLAIN, &token,
+		et) < 0)
 		return -EIO;
 	line = json_sprintf(
 	    "Authorization: Bearer %.*s", (int)strcspn(token, "\n"), token);

@@ -216,7 +216,6 @@ main(int argc, char **argv)
 	char host[HOST_NAME_MAX + 1] = "", *space;
 	const char *address = getenv("OPERATOR_HTTP");
 	struct errtext et;
-	size_t len;
 
 	(void)argv;
 	if (argc > 1)
@@ -224,8 +223,8 @@ main(int argc, char **argv)
 		    "there are no options, see raftkit-kubernetes(7)");
 	json_set_alloc_funcs(allocate, free);
 	(void)umask(077);
-	if (kube_open(&et) < 0 ||
-	    text_load(KUBE_ACCOUNT "namespace", 256, &space, &len, &et) < 0)
+	if (kube_open(&et) < 0 || text_load(KUBE_ACCOUNT "namespace", 256,
+				      TEXT_PLAIN, &space, &et) < 0)
 		errx(EX_CONFIG, "%s", et.text);
 	if (gethostname(host, sizeof(host) - 1) < 0)
 		err(EX_OSERR, "cannot get the name of this pod");

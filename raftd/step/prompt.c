@@ -95,7 +95,7 @@ prompt_pipe(bool echo)
 	struct prompt p = {.quit = false};
 	struct errtext et = {""};
 	unsigned number = 0;
-	int status = 0, mark;
+	int status = 0;
 	char *line = NULL;
 	size_t cap = 0;
 	ssize_t n;
@@ -103,18 +103,16 @@ prompt_pipe(bool echo)
 	start_cluster(&p);
 	while (
 	    status == 0 && !p.quit && (n = getline(&line, &cap, stdin)) > 0) {
-		mark = ++number == 1 ? text_mark(line, (size_t)n, &et) : 0;
-		if (mark < 0 || strlen(line) < (size_t)n) {
-			warnx("line %u: %s", number,
-			    mark < 0 ? et.text
-				     : "the line contains a NUL byte");
+		n -= line[n - 1] == '\n';
+		if (text_clean(line, (size_t)n, TEXT_COMMENTED, ++number, &et) <
+		    0) {
+			warnx("%s", et.text);
 			status = EX_DATAERR;
 			break;
 		}
-		line[strcspn(line, "\r\n")] = '\0';
 		if (echo)
-			(void)printf(PROMPT "%s\n", line + mark);
-		if (run_line(&p, line + mark) < 0) {
+			(void)printf(PROMPT "%s\n", line);
+		if (run_line(&p, line) < 0) {
 			(void)fflush(stdout);
 			warnx("line %u: %s", number, p.script.error);
 			status = EX_DATAERR;

@@ -206,10 +206,9 @@ scenario_run(const char *path, bool rewrite)
 	struct scenario s = {.path = path, .rewrite = rewrite, .ok = true};
 	struct errtext et = {""};
 	char *text;
-	size_t len;
 	int ret;
 
-	ret = text_load(path, FILE_LEN_MAX, &text, &len, &et);
+	ret = text_load(path, FILE_LEN_MAX, TEXT_COMMENTED, &text, &et);
 	if (ret < 0) {
 		fprintf(stderr, "raftstep: %s\n", et.text);
 		return ret == -EBADMSG || ret == -EFBIG ? -EBADMSG : -ENOENT;

@@ -11,6 +11,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/setting_lines.h"
 #include "raftctl/lib/base/text_file.h"
 
 #define FILE_LEN_MAX (16u << 20)
@@ -45,28 +46,6 @@ get_variable(const char *name)
 }
 
 /* ---- the format of the files --------------------------------------------- */
-
-static char *
-trim(char *text)
-{
-	size_t len = strlen(text);
-
-	while (len > 0 && strchr(BLANKS, text[len - 1]) != NULL)
-		text[--len] = '\0';
-	return text + strspn(text, BLANKS);
-}
-
-/* Remove a comment, which begins the line or follows a blank. */
-static char *
-strip_comment(char *line)
-{
-	for (char *p = line; (p = strpbrk(p, "#;")) != NULL; p++)
-		if (p == line || strchr(BLANKS, p[-1]) != NULL) {
-			*p = '\0';
-			break;
-		}
-	return trim(line);
-}
 
 /* Return true if a title is "KIND NAME".  The kind can be empty. */
 static bool
@@ -106,40 +85,40 @@ static int
 parse_section(const char *path, char *text, const char *kind, const char *name,
     struct section *s, struct errtext *et)
 {
+	struct setting_lines lines = {.rest = text};
 	const char *parent = NULL; /* the last setting that was not nested */
-	size_t parent_indent = 0;
+	size_t parent_indent = 0, len;
 	bool is_inside = false;
 	char *line;
 
-	for (unsigned number = 1; (line = strsep(&text, "\n")) != NULL;
-	     number++) {
-		const size_t indent = strspn(line, BLANKS);
-		const bool is_nested = parent != NULL && indent > parent_indent;
-		char *sign;
+	while ((line = setting_next_line(&lines)) != NULL) {
+		const bool is_nested =
+		    parent != NULL && lines.indent > parent_indent;
+		const char *title, *value;
 
-		line = strip_comment(line);
-		if (line[0] == '\0')
-			continue;
-		sign = strpbrk(line, line[0] == '[' ? "]" : "=:");
-		if (sign == NULL && is_nested)
-			continue;
-		if (sign == NULL)
-			return errtext(et, -EINVAL,
-			    "%.180s:%u: expected '[profile]' or 'name = value'",
-			    path, number);
-		*sign++ = '\0';
-		if (line[0] == '[') {
-			is_inside = is_title(trim(line + 1), kind, name);
+		(void)setting_cut_comment(line);
+		title = setting_find_title(line);
+		if (title != NULL) {
+			is_inside = is_title(title, kind, name);
 			s->exists |= is_inside;
 			parent = NULL;
-		} else if (!is_nested) {
-			parent = trim(line);
-			parent_indent = indent;
-			if (is_inside)
-				set_value(s, parent, trim(sign));
+			continue;
+		}
+		if (!is_nested &&
+		    (line[0] == '[' || strpbrk(line, "=:") == NULL))
+			return errtext(et, -EINVAL,
+			    "%.180s:%u: expected '[profile]' or 'name = value'",
+			    path, lines.number);
+		value = setting_find_value(line, &len);
+		line[len] = '\0';
+		if (!is_nested) {
+			parent = line;
+			parent_indent = lines.indent;
+			if (is_inside && value != NULL)
+				set_value(s, line, value);
 		} else if (is_inside && strcasecmp(parent, "s3") == 0 &&
-			   strcasecmp(trim(line), "endpoint_url") == 0) {
-			s->s3_endpoint = trim(sign);
+			   strcasecmp(line, "endpoint_url") == 0) {
+			s->s3_endpoint = value;
 		}
 	}
 	return 0;
@@ -166,13 +145,12 @@ load_file(struct aws_file *f, const char *variable, const char *otherwise,
 {
 	const char *path = first_of(getenv(variable), otherwise);
 	const bool is_in_home = strncmp(path, "~/", 2) == 0;
-	size_t len;
 	int error;
 
 	(void)snprintf(f->path, sizeof(f->path), "%s%s",
 	    is_in_home ? get_home() : "", is_in_home ? path + 1 : path);
-	error =
-	    text_load(f->path, FILE_LEN_MAX, &f->text, &len, &f->why_missing);
+	error = text_load(
+	    f->path, FILE_LEN_MAX, TEXT_COMMENTED, &f->text, &f->why_missing);
 	if (error == 0 || error == -ENOENT || error == -ENOTDIR ||
 	    error == -EACCES)
 		return 0;

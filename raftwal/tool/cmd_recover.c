@@ -468,7 +468,6 @@ run_recover(struct tool *t)
 {
 	struct errtext et = {""};
 	char *text = NULL;
-	size_t len = 0;
 	int error, status;
 
 	if (t->plan == NULL)
@@ -476,13 +475,14 @@ run_recover(struct tool *t)
 	if (t->all && t->group != NULL)
 		return tool_fail(
 		    t, EX_USAGE, "--all and --group cannot be combined");
-	error = text_load(t->plan, RECOVER_PLAN_LEN_MAX, &text, &len, &et);
+	error =
+	    text_load(t->plan, RECOVER_PLAN_LEN_MAX, TEXT_PLAIN, &text, &et);
 	if (error < 0)
 		return tool_fail(t,
 		    tool_status(error == -EFBIG ? -EBADMSG : error), "%s",
 		    et.text);
-	status = t->all ? recover_all_groups(t, text, len)
-			: recover_one_group(t, text, len);
+	status = t->all ? recover_all_groups(t, text, strlen(text))
+			: recover_one_group(t, text, strlen(text));
 	free(text);
 	return status;
 }

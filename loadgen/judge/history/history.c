@@ -7,6 +7,7 @@
 #include "loadgen/judge/history/histline.h"
 #include "loadgen/judge/history/jepsen.h"
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text_file.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -422,7 +423,8 @@ read_event(struct reading *r, const struct jsonsplit_object *o)
 	err = l.type == HISTLINE_INVOKE ? add_invocation(r, &l, &et)
 					: add_completion(r, &l, &et);
 out:
-	if (err == -EBADMSG)
+	if (err == -EBADMSG &&
+	    text_check(o->text, o->len, TEXT_BYTES, r->line, r->et) == 0)
 		return errtext(r->et, err, "line %llu: %.200s",
 		    (unsigned long long)r->line, et.text);
 	if (err == -ENOMEM)

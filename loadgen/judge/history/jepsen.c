@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "loadgen/judge/history/edn.h"
+#include "raftctl/lib/base/text_file.h"
 
 #define EXPIRED_EVERY 4096u /* events between calls of expired_cb() */
 
@@ -385,8 +386,6 @@ read_lines(struct reading *r, struct errtext *et)
 static const char *
 first_word(const char *p, const char *end)
 {
-	if (end - p >= 3 && memcmp(p, "\xef\xbb\xbf", 3) == 0)
-		p += 3;
 	while (p < end && strchr(" \t\r\n", *p) != NULL && *p != '\0')
 		p++;
 	return p;
@@ -415,7 +414,8 @@ is_word(char c)
 bool
 jepsen_detect(const char *text, size_t len)
 {
-	const char *end = text + len, *p = first_word(text, end);
+	const char *end = text + len,
+		   *p = first_word(text_trim(text, &len), end);
 
 	if (p < end && *p == '[')
 		p = first_word(p + 1, end);
@@ -432,7 +432,7 @@ int
 jepsen_read(struct history *h, char *text, size_t len,
     const struct history_read_opts *opts, struct errtext *et)
 {
-	const char *start = first_word(text, text + len);
+	const char *start;
 	struct errtext why = {""};
 	struct reading r;
 	int err;
@@ -443,9 +443,9 @@ jepsen_read(struct history *h, char *text, size_t len,
 	r.before = h->events;
 	r.initial = opts->initial;
 	edn_init(&r.edn, text, len, h->budget);
-	if (start - text >= 3 && (uint8_t)*text == 0xef)
-		r.edn.p += 3;
-	r.is_log = start < text + len && is_word(*start);
+	r.edn.p += text_trim(text, &len) - text;
+	start = first_word(r.edn.p, r.edn.end);
+	r.is_log = start < r.edn.end && is_word(*start);
 	r.line = 1;
 	err = r.is_log ? read_lines(&r, &why) : read_maps(&r, &why);
 	edn_release(&r.edn);

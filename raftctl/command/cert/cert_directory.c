@@ -76,9 +76,8 @@ int
 cert_read(struct cert_directory *d, const char *path, char **text)
 {
 	char full[PATH_MAX];
-	size_t len;
-	int r =
-	    text_load(full_path(d, path, full), FILE_LEN_MAX, text, &len, NULL);
+	int r = text_load(
+	    full_path(d, path, full), FILE_LEN_MAX, TEXT_BYTES, text, NULL);
 
 	if (r == -EBADMSG || r == -EFBIG)
 		return fail_damaged(d, path, "not a PEM file");
@@ -90,10 +89,9 @@ char *
 cert_try_read(const struct cert_directory *d, const char *path)
 {
 	char full[PATH_MAX], *text;
-	size_t len;
 
-	return text_load(full_path(d, path, full), FILE_LEN_MAX, &text, &len,
-		   NULL) < 0
+	return text_load(full_path(d, path, full), FILE_LEN_MAX, TEXT_BYTES,
+		   &text, NULL) < 0
 		   ? NULL
 		   : text;
 }

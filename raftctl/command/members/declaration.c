@@ -267,9 +267,9 @@ read_pipe_again(struct cli *cli, struct declaration_file *f)
 		free(text);
 		return f->status;
 	}
-	if (text_clean(text, &len, &et) == 0)
-		root =
-		    jsontext_parse(text, len, 1, JSON_REJECT_DUPLICATES, &et);
+	if (text_clean(text, len, TEXT_PLAIN, 1, &et) == 0)
+		root = jsontext_parse(
+		    text, strlen(text), 1, JSON_REJECT_DUPLICATES, &et);
 	free(text);
 	return root != NULL
 		   ? set_content(cli, f, root)

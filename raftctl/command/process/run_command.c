@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/event_loop.h"
+#include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/output.h"
 
@@ -18,28 +19,15 @@
 
 /* ---- programs that cannot start ------------------------------------------ */
 
-/* Return true if the file is a script for a shell or env(1) with CRLF. */
+/* Return true if the file is a script whose first line ends with CRLF. */
 static bool
 is_broken_script(const char *path)
 {
-	FILE *f = fopen(path, "re");
-	char line[256] = "";
-	const char *name;
-	size_t len;
+	char text[256];
+	const char *end =
+	    strchr(text_peek(text, sizeof(text), "%s", path), '\n');
 
-	if (f == NULL)
-		return false;
-	if (fgets(line, sizeof(line), f) == NULL)
-		line[0] = '\0';
-	(void)fclose(f);
-	if (strncmp(line, "#!", 2) != 0 || strstr(line, "\r\n") == NULL)
-		return false;
-	/* Other interpreters, such as perl, accept a CR after an option. */
-	name = line + 2 + strspn(line + 2, " \t");
-	len = strcspn(name, " \t\r");
-	return name[len] == '\r' ||
-	       (len >= 3 && (strncmp(name + len - 2, "sh", 2) == 0 ||
-				strncmp(name + len - 3, "env", 3) == 0));
+	return strncmp(text, "#!", 2) == 0 && end != NULL && end[-1] == '\r';
 }
 
 static void
@@ -56,7 +44,8 @@ run_check_program(const char *name)
 	if (!child_find(name, path))
 		report_program(name, "not found or not executable");
 	else if (is_broken_script(path))
-		report_program(name, "the script has CRLF line ends");
+		report_program(
+		    name, "the script has CRLF line ends: save it with LF");
 	else
 		return true;
 	return false;

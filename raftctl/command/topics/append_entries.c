@@ -29,7 +29,7 @@
 const struct program_option cmd_append_options[] = {
     {"if-lock", 0, "NAME=TOKEN",
 	"write only if TOKEN is still valid for lock NAME"},
-    {"raw-value", 0, NULL, "treat '-' and '@FILE' as text, not as files"},
+    {"raw-value", 0, NULL, "take the value or the lines literally"},
     {"request-id", 0, "ID", "idempotency key; a retry is not applied again"},
     {"ttl", 0, "TIME", "delete the entries when they reach this age"},
     {"partition", 'p', "N",
@@ -91,7 +91,9 @@ struct append {
 	 * after the last one. */
 	uint64_t *blanks;
 	char separator; /* of the entries in the input */
-	bool has_line;	/* a separator was read */
+	uint64_t lines_read;
+	bool is_text;	 /* all of `data` has passed text_check() */
+	bool has_warned; /* of a line that is not text */
 	/* queued entries, encoded as MessagePack */
 	struct mp_buf values;
 	uint32_t count, entries_max;
@@ -491,37 +493,40 @@ queue_entry(struct append *a, const void *value, size_t len)
 	return status;
 }
 
-/* Append the lines before a line that no server would accept, and fail. */
+/* Append the lines before an invalid line, and fail. */
 static int
-fail_long_line(struct append *a)
+refuse_line(struct append *a, const struct wire_error *e)
 {
-	struct wire_error e = {.status = WIRE_TOO_LARGE};
-	int status = send_queued_entries(a);
+	const int status = send_queued_entries(a);
 
-	(void)snprintf(e.message, sizeof(e.message),
-	    "value too long: more than %u bytes", WIRE_VALUE_LEN_MAX);
-	return status >= 0 ? status : fail_lines(a, 1, &e);
+	return status >= 0 ? status : fail_lines(a, 1, e);
 }
 
-/* Queue a job of a list, which may have been saved on another system. */
+static bool
+is_job_valid(
+    const char *line, size_t len, uint64_t number, struct wire_error *e)
+{
+	struct errtext et;
+
+	if (text_check(line, len, TEXT_PLAIN, number, &et) == 0)
+		return true;
+	(void)wire_fail(e, WIRE_DATA, WIRE_REASON_NONE,
+	    "%.120s; -0 would split the input at NUL bytes, and accept all "
+	    "others",
+	    et.text);
+	return false;
+}
+
 static int
 queue_listed_job(struct append *a, const char *line, size_t len)
 {
-	struct errtext et = {""};
+	struct wire_error e;
 	size_t blank = 0;
-	int mark;
 
 	if (!a->jobs->ends_with_nul) {
-		/* Each of several joined lists can begin with a mark. */
-		mark = text_mark(line, len, &et);
-		if (mark < 0 && a->has_line)
-			mark = 0;
-		if (mark < 0)
-			return cli_fail(
-			    a->cli, WIRE_DATA, "standard input: %s", et.text);
-		line += mark;
-		len -= (size_t)mark;
-		len -= len > 0 && line[len - 1] == '\r';
+		if (!is_job_valid(line, len, a->lines_read, &e))
+			return refuse_line(a, &e);
+		line = text_trim(line, &len);
 		while (
 		    blank < len && (line[blank] == ' ' || line[blank] == '\t'))
 			blank++;
@@ -532,28 +537,53 @@ queue_listed_job(struct append *a, const char *line, size_t len)
 	return -1;
 }
 
+/* Queue a line.  An entry need not be text, because a log must not stop. */
 static int
 queue_line(struct append *a, const char *line, size_t len)
 {
-	const int status = a->jobs != NULL ? queue_listed_job(a, line, len)
-					   : queue_entry(a, line, len);
+	const uint64_t number = ++a->lines_read;
+	struct errtext et;
 
-	a->has_line = true;
-	return status;
+	if (a->jobs != NULL)
+		return queue_listed_job(a, line, len);
+	if (a->raw_value || a->asks)
+		return queue_entry(a, line, len);
+	if (a->is_text || text_check(line, len, TEXT_PLAIN, number, &et) == 0) {
+		line = text_trim(line, &len);
+	} else if (!a->has_warned) {
+		cli_warn(
+		    a->cli, "%s; such lines are appended unchanged", et.text);
+		a->has_warned = true;
+	}
+	return queue_entry(a, line, len);
 }
 
-/* Look for other line ends in a list of jobs that has no newline. */
-static void
-check_single_line(struct append *a)
+/* If a list of jobs is a file, check all of it before any job is added. */
+static int
+check_job_file(struct append *a)
 {
-	if (memchr(a->data, '\0', a->len) != NULL) {
-		fprintf(stderr,
-		    "raftctl: the input has NUL bytes and no newline, "
-		    "so it is one job; -0 would split it\n");
-	} else {
-		a->separator = '\r';
-		a->scanned = 0;
+	const off_t start = lseek(STDIN_FILENO, 0, SEEK_CUR);
+	struct wire_error e;
+	uint64_t number = 0;
+	bool is_valid = true;
+	struct stat st;
+	ssize_t n;
+
+	if (fstat(STDIN_FILENO, &st) < 0 || !S_ISREG(st.st_mode))
+		return -1;
+	/* Read to the end, or `raftctl shell` would run the other lines. */
+	while ((n = getline(&a->data, &a->cap, stdin)) > 0) {
+		n -= a->data[n - 1] == '\n';
+		if (is_valid)
+			is_valid =
+			    is_job_valid(a->data, (size_t)n, ++number, &e);
 	}
+	if (!is_valid)
+		return fail_lines(a, 1, &e);
+	if (lseek(STDIN_FILENO, start, SEEK_SET) < 0)
+		return cli_fail_file(
+		    a->cli, CLI_EXIT_IO, "read", "standard input");
+	return -1;
 }
 
 /*
@@ -567,14 +597,22 @@ queue_lines(struct append *a, bool at_end)
 	char *from = p + a->scanned;
 	int status = -1;
 
+	/* One check of a block is much faster than one for each line. */
+	a->is_text = memchr(from, '\n', (size_t)(end - from)) != NULL &&
+		     text_check(p, a->len, TEXT_PLAIN, 0, NULL) == 0;
 	while (status < 0 && from < end &&
 	       (newline = memchr(from, a->separator, (size_t)(end - from))) !=
 		   NULL) {
 		status = queue_line(a, p, (size_t)(newline - p));
 		from = p = newline + 1;
 	}
-	if (status < 0 && (size_t)(end - p) > WIRE_VALUE_LEN_MAX)
-		return fail_long_line(a);
+	if (status < 0 && (size_t)(end - p) > WIRE_VALUE_LEN_MAX) {
+		struct wire_error e;
+
+		(void)wire_fail(&e, WIRE_TOO_LARGE, WIRE_REASON_NONE,
+		    "value too long: more than %u bytes", WIRE_VALUE_LEN_MAX);
+		return refuse_line(a, &e);
+	}
 	if (status < 0 && at_end && p < end) {
 		status = queue_line(a, p, (size_t)(end - p));
 		p = end;
@@ -640,6 +678,8 @@ append_lines(struct append *a)
 	int status = -1;
 
 	a->line = 1;
+	if (a->jobs != NULL && !a->jobs->ends_with_nul)
+		status = check_job_file(a);
 	prepare_following(a);
 	while (status < 0 && n > 0) {
 		char *more = array_grow(a->data, &a->cap, a->len + READ_LEN, 1);
@@ -656,9 +696,6 @@ append_lines(struct append *a)
 			return cli_fail_file(
 			    a->cli, CLI_EXIT_IO, "read", "standard input");
 		a->len += (size_t)n;
-		if (n == 0 && a->jobs != NULL && !a->jobs->ends_with_nul &&
-		    !a->has_line)
-			check_single_line(a);
 		status = queue_lines(a, n == 0);
 		if (status < 0 && (n == 0 || !has_more_input(a)))
 			status = send_queued_entries(a);

@@ -122,29 +122,14 @@ store_rules(struct cli *cli, const struct access_args *a, struct mp_span text)
 	return status;
 }
 
-/* Return the number of the first line that is not UTF-8, or 0. */
-static size_t
-find_invalid_line(const char *text, size_t len)
-{
-	size_t line = 1;
-
-	for (size_t i = 0, n; i < len; i += n) {
-		n = wire_utf8_len((const uint8_t *)text + i, len - i);
-		if (n == 0)
-			return line;
-		line += text[i] == '\n';
-	}
-	return 0;
-}
-
 static int
 set_rules(struct cli *cli, const struct access_args *a)
 {
 	struct errtext et = {""};
-	size_t len, line;
+	size_t len;
 	char *text;
-	int status =
-	    text_load(a->operand[0], REGISTRY_ACCESS_LEN_MAX, &text, &len, &et);
+	int status = text_load(
+	    a->operand[0], REGISTRY_ACCESS_LEN_MAX, TEXT_PLAIN, &text, &et);
 
 	if (status == -EFBIG || status == -EBADMSG)
 		return cli_fail(cli, WIRE_DATA, "%s", et.text);
@@ -154,15 +139,11 @@ set_rules(struct cli *cli, const struct access_args *a)
 		    cli, CLI_EXIT_INPUT, "read", a->operand[0]);
 	}
 	cli_restart_timeout(cli); /* standard input can take long */
+	len = strlen(text);
 	/* Let scripts append a rule.  The newline replaces the NUL. */
 	if (len > 0 && len < REGISTRY_ACCESS_LEN_MAX && text[len - 1] != '\n')
 		text[len++] = '\n';
-	line = find_invalid_line(text, len);
-	status = line == 0 ? store_rules(cli, a, mp_span(text, len))
-			   : cli_fail(cli, WIRE_DATA,
-				 "'%.100s': line %zu is not valid UTF-8: "
-				 "save the file in that encoding",
-				 a->operand[0], line);
+	status = store_rules(cli, a, mp_span(text, len));
 	free(text);
 	return status;
 }

@@ -14,11 +14,11 @@
 #include <unistd.h>
 
 #include "raftctl/command/users/commands.h"
+#include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/program/module.h"
 #include "raftctl/lib/users/password.h"
 
 #define VERBS "add, ls, passwd or rm"
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define CONFLICT_PAUSE_MS 20
 /* The buffer has room for a mark, a line end, and a byte that is too many. */
 #define INPUT_SIZE (PASSWORD_LEN_MAX + 8)
@@ -126,7 +126,6 @@ read_password_file(struct cli *cli, struct user_args *a)
 {
 	const bool is_stdin = a->file == NULL || strcmp(a->file, "-") == 0;
 	FILE *f = is_stdin ? stdin : fopen(a->file, "re");
-	const size_t mark_len = strlen(BYTE_ORDER_MARK);
 	struct mp_span *s = &a->password;
 	int status = -1;
 
@@ -138,10 +137,8 @@ read_password_file(struct cli *cli, struct user_args *a)
 		    is_stdin ? "standard input" : a->file);
 	if (!is_stdin)
 		(void)fclose(f);
-	if (s->len >= mark_len && memcmp(s->p, BYTE_ORDER_MARK, mark_len) == 0)
-		*s = mp_span(s->p + mark_len, s->len - mark_len);
 	s->len -= s->len > 0 && s->p[s->len - 1] == '\n';
-	s->len -= s->len > 0 && s->p[s->len - 1] == '\r';
+	s->p = (const uint8_t *)text_trim(a->input, &s->len);
 	return status;
 }
 

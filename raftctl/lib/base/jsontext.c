@@ -12,6 +12,7 @@
 #include "raftctl/lib/base/base64.h"
 #include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/utf8.h"
 
 #define DEPTH_MAX 64
 #define READ_LEN ((size_t)256 * 1024)
@@ -137,19 +138,11 @@ jsonsplit_next(struct jsonsplit *s, const char *text, size_t len, bool ended,
     struct jsonsplit_object *o, size_t *used, struct errtext *et)
 {
 	size_t at = 0, object_len;
-	int mark;
 
-	*used = 0;
-	if (!s->begun) {
-		if (len < 4 && !ended)
-			return 0;
-		mark = text_mark(text, len, et);
-		if (mark < 0)
-			return mark;
-		s->begun = true;
-		at = (size_t)mark;
-	}
-	while (s->scanned == 0 && at < len && !pass_between(s, text[at]))
+	/* Skip the bytes of byte-order marks, which can arrive in pieces. */
+	while (s->scanned == 0 && at < len &&
+	       (memchr(TEXT_MARK, text[at], strlen(TEXT_MARK)) != NULL ||
+		   !pass_between(s, text[at])))
 		at++;
 	*used = at;
 	if (at == len && ended && s->part == JSONSPLIT_ITEM)
@@ -276,30 +269,13 @@ jsontext_parse(const char *text, size_t len, uint64_t line, size_t flags,
 	if (json_error_code(&why) == json_error_invalid_utf8)
 		cause = "not UTF-8: save the file as UTF-8, or put binary data "
 			"as base64 in a field whose name ends in _b64";
-	else if (memchr(text, '\0', len) != NULL)
-		cause = "contains a NUL byte";
 	if (why.line > 0)
 		line += (uint64_t)why.line - 1;
+	if (text_check(text, len, TEXT_BYTES, line, et) < 0)
+		return NULL;
 	(void)errtext(
 	    et, 0, "line %llu: %.200s", (unsigned long long)line, cause);
 	return NULL;
-}
-
-/*
- * Return the length of the first UTF-8 character in `text`, or 0 if the
- * character is invalid.
- */
-static size_t
-json_char_len(const char *text)
-{
-	for (size_t len = 1; len <= 4 && text[len - 1] != '\0'; len++) {
-		json_t *j = json_stringn(text, len);
-
-		json_decref(j);
-		if (j != NULL)
-			return len;
-	}
-	return 0;
 }
 
 json_t *
@@ -310,13 +286,9 @@ jsontext_string(const char *text)
 
 	if (j != NULL || (clean = strdup(text)) == NULL)
 		return j;
-	for (char *p = clean; *p != '\0';) {
-		size_t len = json_char_len(p);
-
-		if (len == 0)
-			*p = '?';
-		p += len == 0 ? 1 : len;
-	}
+	for (size_t len = strlen(clean), i = 0;
+	     (i += utf8_valid_len(clean + i, len - i)) < len;)
+		clean[i] = '?';
 	j = json_string(clean);
 	free(clean);
 	return j;

@@ -48,7 +48,7 @@ struct jsonsplit {
 	uint64_t arrays;
 	unsigned depth;
 	char before; /* last byte that was not whitespace */
-	bool begun, in_string, escaped;
+	bool in_string, escaped;
 };
 
 struct jsonsplit_object {
@@ -64,8 +64,7 @@ struct jsonsplit_object {
  * for is_wrapper_cb.
  *
  * Return 1 if there is an object.  Return 0 if more text is needed or if the
- * text has ended.  Return -EBADMSG if the text is UTF-16 or UTF-32, or if the
- * end of an array is missing.
+ * text has ended.  Return -EBADMSG if the end of an array is missing.
  */
 int jsonsplit_next(struct jsonsplit *, const char *text, size_t len, bool ended,
     struct jsonsplit_object *, size_t *used, struct errtext *);

@@ -46,22 +46,12 @@ static int
 parse_zone(const char *s, time_t *east)
 {
 	struct tm tm = {0};
-	const char *end, *format = "%H:%M";
 
-	*east = 0;
 	s += *s == ' ';
-	if (strcasecmp(s, "Z") == 0 || strcasecmp(s, "UTC") == 0)
-		return 0;
-	if (*s != '+' && *s != '-')
+	if (strcasecmp(s, "Z") != 0 && strcasecmp(s, "UTC") != 0 &&
+	    ((s = strptime(s, "%z", &tm)) == NULL || *s != '\0'))
 		return -EINVAL;
-	if (strspn(s + 1, DIGITS) == 4)
-		format = "%H%M";
-	else if (strspn(s + 1, DIGITS) == 2 && s[3] == '\0')
-		format = "%H";
-	end = strptime(s + 1, format, &tm);
-	if (end == NULL || *end != '\0')
-		return -EINVAL;
-	*east = (time_t)(tm.tm_hour * 60 + tm.tm_min) * (*s == '-' ? -60 : 60);
+	*east = tm.tm_gmtoff;
 	return 0;
 }
 

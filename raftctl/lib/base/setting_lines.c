@@ -1,11 +1,9 @@
 /*
- * setting_lines.c - parse the lines of raftd.conf(5) and raftkit-client(5).
+ * setting_lines.c - parse the lines of files in the INI format.
  */
 #include "raftctl/lib/base/setting_lines.h"
 
 #include <string.h>
-
-#include "raftctl/lib/base/text_file.h"
 
 #define SPACES " \t\r\v\f"
 
@@ -30,21 +28,27 @@ setting_next_line(struct setting_lines *l)
 	char *line;
 
 	while ((line = strsep(&l->rest, "\n")) != NULL) {
-		const int mark_len = text_mark(line, strlen(line), NULL);
-		size_t indent;
-
-		if (mark_len > 0)
-			line += mark_len;
-		indent = strspn(line, SPACES);
-		line += indent;
 		l->number++;
-		l->is_indented = indent > 0;
+		l->indent = strspn(line, SPACES);
+		line += l->indent;
 		if (*line != '\0' && *line != '#' && *line != ';') {
 			(void)cut_at(line, ';');
 			return line;
 		}
 	}
 	return NULL;
+}
+
+char *
+setting_find_title(char *line)
+{
+	char *end = strchr(line, ']');
+
+	if (line[0] != '[' || end == NULL)
+		return NULL;
+	*end = '\0';
+	(void)cut_at(line, '\0');
+	return line + 1 + strspn(line + 1, SPACES);
 }
 
 char *
@@ -66,12 +70,18 @@ setting_cut_comment(char *text)
 }
 
 bool
+setting_is_quoted(const char *value)
+{
+	return (value[0] == '"' || value[0] == '\'') && value[1] != '\0' &&
+	       value[strlen(value) - 1] == value[0];
+}
+
+bool
 setting_unquote(char *value)
 {
 	const size_t len = strlen(value);
 
-	if (len < 2 || (value[0] != '"' && value[0] != '\'') ||
-	    value[len - 1] != value[0])
+	if (!setting_is_quoted(value))
 		return false;
 	memmove(value, value + 1, len - 2);
 	value[len - 2] = '\0';

@@ -1,69 +1,103 @@
 /*
- * text_file.c - read text files with different encodings and line ends.
+ * text_file.c - read the text that people save.
  */
 #include "raftctl/lib/base/text_file.h"
 
 #include <errno.h>
-#include <stdbool.h>
+#include <fcntl.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "raftctl/lib/base/array.h"
+#include "raftctl/lib/base/utf8.h"
 
 #define CHUNK_LEN 65536u
 
-static bool
-begins_with(const char *head, size_t len, const char *mark, size_t mark_len)
+const char *
+text_trim(const char *line, size_t *len)
 {
-	return len >= mark_len && memcmp(head, mark, mark_len) == 0;
+	if (*len >= strlen(TEXT_MARK) &&
+	    memcmp(line, TEXT_MARK, strlen(TEXT_MARK)) == 0) {
+		line += strlen(TEXT_MARK);
+		*len -= strlen(TEXT_MARK);
+	}
+	while (*len > 0 && line[*len - 1] == '\r')
+		--*len;
+	return line;
+}
+
+static bool
+has_comment(const char *line, size_t len)
+{
+	return memchr(line, '#', len) != NULL || memchr(line, ';', len) != NULL;
 }
 
 int
-text_mark(const char *head, size_t len, struct errtext *et)
+text_check(const char *line, size_t len, enum text_kind kind, uint64_t number,
+    struct errtext *et)
 {
-	const char *name = NULL;
+	const char *cause;
+	size_t valid;
 
-	if (begins_with(head, len, "\xef\xbb\xbf", 3))
-		return 3;
-	if (begins_with(head, len, "\xff\xfe\0\0", 4) ||
-	    begins_with(head, len, "\0\0\xfe\xff", 4))
-		name = "UTF-32";
-	/* UTF-16 without a byte-order mark: each ASCII character includes a
-	 * zero byte. */
-	else if (begins_with(head, len, "\xff\xfe", 2) ||
-		 begins_with(head, len, "\xfe\xff", 2) ||
-		 (len >= 4 && head[0] != '\0' && head[1] == '\0' &&
-		     head[2] != '\0' && head[3] == '\0') ||
-		 (len >= 4 && head[0] == '\0' && head[1] != '\0' &&
-		     head[2] == '\0' && head[3] != '\0'))
-		name = "UTF-16";
-	if (name == NULL)
+	line = text_trim(line, &len);
+	valid = kind == TEXT_BYTES ? len : utf8_valid_len(line, len);
+	if (memchr(line, '\0', len) != NULL)
+		cause = "contains a NUL byte: save it as UTF-8, not UTF-16";
+	else if (kind != TEXT_BYTES && memchr(line, '\r', len) != NULL)
+		cause = "contains a carriage return: end lines with LF or CRLF";
+	else if (valid < len &&
+		 (kind == TEXT_PLAIN || !has_comment(line, valid)))
+		cause = "not UTF-8: save it as UTF-8, not Latin-1 or UTF-16";
+	else
 		return 0;
 	return errtext(
-	    et, -EBADMSG, "the text is encoded as %s: save it as UTF-8", name);
+	    et, -EBADMSG, "line %llu: %s", (unsigned long long)number, cause);
 }
 
 int
-text_clean(char *text, size_t *len, struct errtext *et)
+text_clean(char *text, size_t len, enum text_kind kind, uint64_t number,
+    struct errtext *et)
 {
-	int mark = text_mark(text, *len, et);
-	const char *from, *end = text + *len;
-	unsigned line = 1;
 	char *to = text;
 
-	if (mark < 0)
-		return mark;
-	for (from = text + mark; from < end; from++) {
-		if (*from == '\0')
-			return errtext(
-			    et, -EBADMSG, "line %u: contains a NUL byte", line);
-		if (*from == '\r' && from + 1 < end && from[1] == '\n')
-			continue;
-		*to = *from == '\r' ? '\n' : *from;
-		line += *to++ == '\n';
+	for (size_t at = 0; at < len; number++) {
+		const char *line = text + at;
+		const char *newline = memchr(line, '\n', len - at);
+		size_t n =
+		    newline != NULL ? (size_t)(newline - line) : len - at;
+
+		if (text_check(line, n, kind, number, et) < 0)
+			return -EBADMSG;
+		at += n + 1;
+		line = text_trim(line, &n);
+		to = (char *)memmove(to, line, n) + n;
+		if (newline != NULL)
+			*to++ = '\n';
 	}
-	*len = (size_t)(to - text);
+	*to = '\0';
 	return 0;
+}
+
+char *
+text_peek(char *buf, size_t size, const char *format, ...)
+{
+	char path[PATH_MAX];
+	ssize_t n = 0;
+	va_list ap;
+	int fd, len;
+
+	va_start(ap, format);
+	len = vsnprintf(path, sizeof(path), format, ap);
+	va_end(ap);
+	fd = len < PATH_MAX ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	if (fd >= 0) {
+		n = read(fd, buf, size - 1);
+		(void)close(fd);
+	}
+	buf[n > 0 ? n : 0] = '\0';
+	return buf;
 }
 
 char *
@@ -93,7 +127,7 @@ text_read_all(FILE *f, size_t len_max, size_t *len, int *error)
 }
 
 int
-text_load(const char *path, size_t len_max, char **text, size_t *len,
+text_load(const char *path, size_t len_max, enum text_kind kind, char **text,
     struct errtext *et)
 {
 	FILE *f = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
@@ -114,13 +148,11 @@ text_load(const char *path, size_t len_max, char **text, size_t *len,
 		(void)fclose(f);
 	if (error < 0)
 		return error;
-	error = text_clean(all, &n, &why);
+	error = text_clean(all, n, kind, 1, &why);
 	if (error < 0) {
 		free(all);
 		return errtext(et, error, "'%.100s': %.140s", path, why.text);
 	}
-	all[n] = '\0';
 	*text = all;
-	*len = n;
 	return 0;
 }

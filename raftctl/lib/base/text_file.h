@@ -1,32 +1,42 @@
 /*
- * text_file.h - read text files with different encodings and line ends.
+ * text_file.h - read the text that people save.
  *
- * Some editors and systems write a byte-order mark, end lines with CRLF, or use
- * UTF-16.  This module removes the mark and replaces all line ends by newlines,
- * so that parsers see only newlines.  For UTF-16 and UTF-32, the user gets an
- * error that names the encoding.
+ * Text is UTF-8, and its lines end with LF or CRLF.  Each line can begin with a
+ * byte-order mark, because people join files.  Anything else is refused with
+ * its line and cause.  No function guesses another encoding.
  */
 #ifndef RAFTCTL_LIB_BASE_TEXT_FILE_H
 #define RAFTCTL_LIB_BASE_TEXT_FILE_H
 
 #include <stddef.h>
+#include <stdint.h>
 #include <stdio.h>
 
 #include "raftctl/lib/base/errtext.h"
 
-/*
- * Return the length of the byte-order mark at the beginning of a text, or 0.
- * Return -EBADMSG if the text is UTF-16 or UTF-32.  This function needs only
- * the first four bytes of the text.
- */
-int text_mark(const char *head, size_t len, struct errtext *);
+#define TEXT_MARK "\xef\xbb\xbf"
+
+enum text_kind {
+	TEXT_PLAIN,
+	TEXT_COMMENTED, /* the bytes after a '#' or ';' need not be UTF-8 */
+	TEXT_BYTES,	/* a line can have any byte except NUL */
+};
+
+/* Check a line without its newline.  Return 0 or -EBADMSG. */
+int text_check(const char *line, size_t len, enum text_kind, uint64_t number,
+    struct errtext *);
+/* Skip the mark of a line, and remove the CR of its end from *len. */
+const char *text_trim(const char *line, size_t *len);
+/* Check and trim the lines from `number` on, and append a NUL. */
+int text_clean(
+    char *text, size_t len, enum text_kind, uint64_t number, struct errtext *);
 
 /*
- * Remove the byte-order mark, replace CRLF and single CRs by newlines, and set
- * *len to the new length.  Return 0, or -EBADMSG if the text has another
- * encoding or contains a NUL.
+ * Read the start of a file that a program has written, such as one in /proc.
+ * The format gives its path.  Return buf, which is empty after an error.
  */
-int text_clean(char *text, size_t *len, struct errtext *);
+[[gnu::format(printf, 3, 4)]] char *text_peek(
+    char *buf, size_t size, const char *format, ...);
 
 /*
  * Read a stream to its end.  Return the content, and set *len.  The buffer has
@@ -37,14 +47,14 @@ int text_clean(char *text, size_t *len, struct errtext *);
 char *text_read_all(FILE *, size_t len_max, size_t *len, int *error);
 
 /*
- * Read a whole file, clean it with text_clean(), and append a NUL.  "-" is
- * standard input.  The caller frees *text.
+ * Read a whole file, and clean it with text_clean().  "-" is standard input.
+ * The caller frees *text.
  *
  * Return 0; -EFBIG if the file is longer than len_max; -EBADMSG, see
  * text_clean(); -EIO if the file cannot be read; -ENOMEM; or the error of
  * fopen(3).  The error text contains the file name.
  */
-int text_load(const char *path, size_t len_max, char **text, size_t *len,
+int text_load(const char *path, size_t len_max, enum text_kind, char **text,
     struct errtext *);
 
 #endif

@@ -201,26 +201,6 @@ read_line(struct settings *to, bool is_set[SETTINGS_COUNT], const char *file,
 	return store_value(to, s, copy_value(s, file, value), et);
 }
 
-static int
-read_text(struct settings *to, const char *name, const char *text, size_t len,
-    struct errtext *et)
-{
-	bool is_set[SETTINGS_COUNT] = {false};
-	char *copy = strndup(text, len), *line;
-	struct setting_lines lines = {.rest = copy};
-	struct errtext why = {""};
-	int error = copy != NULL ? 0 : -ENOMEM;
-
-	while (error == 0 && (line = setting_next_line(&lines)) != NULL) {
-		error = read_line(to, is_set, name, line, &why);
-		if (error < 0)
-			(void)errtext(et, 0, "'%.80s': line %u: %.150s", name,
-			    lines.number, why.text);
-	}
-	free(copy);
-	return error;
-}
-
 /* ---- files ------------------------------------------------------------- */
 
 /*
@@ -231,17 +211,23 @@ static int
 read_settings_file(
     struct settings *to, const char *path, bool is_named, struct errtext *et)
 {
+	bool is_set[SETTINGS_COUNT] = {false};
+	struct setting_lines lines = {};
 	struct errtext why = {""};
-	char *text;
-	size_t len;
-	int error = text_load(path, FILE_LEN_MAX, &text, &len, &why);
+	char *text, *line;
+	int error = text_load(path, FILE_LEN_MAX, TEXT_COMMENTED, &text, &why);
 
 	if (!is_named &&
 	    (error == -ENOENT || error == -ENOTDIR || error == -EACCES))
 		return 0;
 	if (error < 0)
 		return errtext(et, error, "%s", why.text);
-	error = read_text(to, path, text, len, et);
+	lines.rest = text;
+	while (error == 0 && (line = setting_next_line(&lines)) != NULL)
+		error = read_line(to, is_set, path, line, &why);
+	if (error < 0)
+		(void)errtext(et, 0, "'%.80s': line %u: %.150s", path,
+		    lines.number, why.text);
 	free(text);
 	return error;
 }
@@ -359,13 +345,6 @@ settings_read(struct errtext *et)
 {
 	settings_reset();
 	return read_files(&of_process, et);
-}
-
-int
-settings_text(
-    const char *name, const char *text, size_t len, struct errtext *et)
-{
-	return read_text(&of_process, name, text, len, et);
 }
 
 void

@@ -29,12 +29,6 @@
  * the line number and the cause.
  */
 int settings_read(struct errtext *);
-/*
- * Parse `text` as the contents of the settings file `name`.  Error messages
- * mention `name`, and relative paths are resolved against its directory.
- */
-int settings_text(
-    const char *name, const char *text, size_t len, struct errtext *);
 /* Discard the settings of all files. */
 void settings_reset(void);
 

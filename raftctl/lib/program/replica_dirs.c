@@ -32,11 +32,11 @@ static char *
 load_file(const struct replica_dir *d, const char *name)
 {
 	char path[FILE_PATH_MAX], *text = NULL;
-	size_t len;
 
 	(void)snprintf(path, sizeof(path), "%s/%s", d->path, name);
-	return text_load(path, FILE_LEN_MAX, &text, &len, NULL) < 0 ? NULL
-								    : text;
+	return text_load(path, FILE_LEN_MAX, TEXT_BYTES, &text, NULL) < 0
+		   ? NULL
+		   : text;
 }
 
 static void

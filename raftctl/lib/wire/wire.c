@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/lib/base/utf8.h"
+
 static const struct wire_status_info infos[] = {
     [WIRE_OK] = {"OK", 0, false},
     [WIRE_ABSENT] = {"ABSENT", 1, false},
@@ -76,36 +78,14 @@ wire_fail(struct wire_error *e, enum wire_status status,
 	return status;
 }
 
-size_t
-wire_utf8_len(const uint8_t *p, size_t len)
-{
-	size_t n;
-	uint32_t c;
-
-	if (p[0] < 0x80)
-		return 1;
-	n = p[0] >= 0xf0 ? 4 : p[0] >= 0xe0 ? 3 : 2;
-	if (p[0] < 0xc2 || p[0] > 0xf4 || n > len)
-		return 0;
-	c = p[0] & (0x7fu >> n);
-	for (size_t i = 1; i < n; i++) {
-		if ((p[i] & 0xc0) != 0x80)
-			return 0;
-		c = c << 6 | (p[i] & 0x3fu);
-	}
-	if ((n == 3 && c < 0x800) || (n == 4 && c < 0x10000) || c > 0x10ffff ||
-	    (c >= 0xd800 && c <= 0xdfff))
-		return 0;
-	return n;
-}
-
 void
 wire_copy_text(char *dst, size_t cap, const uint8_t *p, size_t len)
 {
 	size_t n, used = 0;
+	uint32_t code;
 
 	for (size_t i = 0; i < len; i += n) {
-		n = wire_utf8_len(p + i, len - i);
+		n = utf8_decode(p + i, len - i, &code);
 		if (used + (n == 0 ? 1 : n) >= cap)
 			break;
 		if (n == 0 || p[i] < 0x20 || p[i] == 0x7f) {

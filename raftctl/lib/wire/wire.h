@@ -190,8 +190,6 @@ const char *wire_reason_id(enum wire_reason);
 /* Return NONE for an unknown word. */
 enum wire_reason wire_reason_by_id(struct mp_span id);
 
-/* Return the length of the UTF-8 sequence at p, or 0 if it is invalid. */
-size_t wire_utf8_len(const uint8_t *p, size_t len);
 /*
  * Copy text to a C string of at most cap - 1 bytes.  Write '?' for each control
  * character or invalid UTF-8 byte.  The result is then safe for terminals and

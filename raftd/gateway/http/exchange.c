@@ -369,25 +369,13 @@ exchange_store_header(struct exchange *x, const char *name, size_t name_len,
 	return 0;
 }
 
-/* Some clients name the charset of a plain body as its encoding. */
-static bool
-is_plain_coding(const char *coding)
-{
-	static const char *const plain[] = {
-	    "", "identity", "utf-8", "utf8", "us-ascii", "iso-8859-1"};
-
-	for (size_t i = 0; i < sizeof(plain) / sizeof(plain[0]); i++)
-		if (strcasecmp(coding, plain[i]) == 0)
-			return true;
-	return false;
-}
-
 static bool
 has_encoded_body(const struct exchange *x)
 {
 	const char *coding = x->header[HEADER_CONTENT_ENCODING];
 
-	return coding != NULL && !is_plain_coding(coding) && !x->is_grpc &&
+	return coding != NULL && coding[0] != '\0' &&
+	       strcasecmp(coding, "identity") != 0 && !x->is_grpc &&
 	       (strcmp(x->method, "PUT") == 0 ||
 		   strcmp(x->method, "POST") == 0);
 }

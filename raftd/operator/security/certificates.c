@@ -38,14 +38,13 @@ struct secret {
 static int
 pack_file(json_t *data, const char *key, const char *path, struct errtext *et)
 {
-	size_t len;
 	char *text;
-	const int error = text_load(path, FILE_LEN_MAX, &text, &len, et);
+	const int error = text_load(path, FILE_LEN_MAX, TEXT_BYTES, &text, et);
 
 	if (error < 0)
 		return error;
 	(void)json_object_set_new(
-	    data, key, jsontext_base64((const uint8_t *)text, len));
+	    data, key, jsontext_base64((const uint8_t *)text, strlen(text)));
 	free(text);
 	return 0;
 }

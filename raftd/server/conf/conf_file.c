@@ -184,14 +184,14 @@ static void
 read_line(struct file_reader *r, char *line)
 {
 	size_t name_len;
-	const char *value = setting_find_value(line, &name_len);
+	const char *value = setting_find_value(line, &name_len), *title;
 
-	if (r->lines.is_indented && r->previous != NULL &&
+	if (r->lines.indent > 0 && r->previous != NULL &&
 	    (value == NULL || find_setting(line, name_len) == NULL)) {
 		continue_list(r, line);
-	} else if (line[0] == '[' && strchr(line, ']') != NULL) {
+	} else if ((title = setting_find_title(line)) != NULL) {
 		/* A section without a name or without settings is harmless. */
-		r->is_in_section = line[1] != ']';
+		r->is_in_section = title[0] != '\0';
 		r->previous = NULL;
 	} else if (value == NULL) {
 		set_error(r, "expected 'name = value'");
@@ -216,8 +216,6 @@ conf_parse_text(struct conf *c, const char *path, const char *text, size_t len,
 	while (r.bad_line == 0 && (line = setting_next_line(&r.lines)) != NULL)
 		read_line(&r, line);
 	free(copy);
-	if (strnlen(text, len) < len)
-		set_error(&r, "the line contains a NUL byte");
 	if (r.bad_line != 0)
 		return errtext(et, -EINVAL, "%.100s:%u: %.140s", path,
 		    r.bad_line, r.why.text);
@@ -228,12 +226,11 @@ int
 conf_read_file(struct conf *c, const char *path, struct errtext *et)
 {
 	char *text;
-	size_t len;
-	int ret = text_load(path, CONF_FILE_LEN_MAX, &text, &len, et);
+	int ret = text_load(path, CONF_FILE_LEN_MAX, TEXT_COMMENTED, &text, et);
 
 	if (ret < 0)
 		return ret;
-	ret = conf_parse_text(c, path, text, len, et);
+	ret = conf_parse_text(c, path, text, strlen(text), et);
 	free(text);
 	return ret;
 }

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/address.h"
+#include "raftctl/lib/base/setting_lines.h"
 #include "raftd/server/os/net.h"
 
 #define DIGITS "0123456789"
@@ -106,15 +107,6 @@ has_comment(const char *value)
 	return false;
 }
 
-static bool
-has_quotes(const char *value)
-{
-	const size_t len = strlen(value);
-
-	return len >= 2 && strchr("\"'", value[0]) != NULL &&
-	       value[len - 1] == value[0];
-}
-
 const char *
 conf_find_stray_text(const struct conf *c, const struct conf_setting *s)
 {
@@ -127,7 +119,7 @@ conf_find_stray_text(const struct conf *c, const struct conf_setting *s)
 		return NULL;
 	if (has_comment(value))
 		return "a comment";
-	return has_quotes(value) ? "quotes" : NULL;
+	return setting_is_quoted(value) ? "quotes" : NULL;
 }
 
 static bool

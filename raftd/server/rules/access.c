@@ -324,12 +324,11 @@ access_read_file(const char *path, struct access **out, struct errtext *et)
 {
 	struct errtext why = {""};
 	char *text;
-	size_t len;
-	int error = text_load(path, ACCESS_FILE_MAX, &text, &len, et);
+	int error = text_load(path, ACCESS_FILE_MAX, TEXT_COMMENTED, &text, et);
 
 	if (error < 0)
 		return error;
-	error = access_parse(text, len, out, &why);
+	error = access_parse(text, strlen(text), out, &why);
 	free(text);
 	if (error == 0)
 		(*out)->is_file = true;

@@ -17,14 +17,32 @@ added() { # INPUT [OPTION]
 	raftctl job ls list | jq -cs 'map(.value)'
 }
 for list in 'a\nb c' '\na\n \t\n\nb c\n\n' '\357\273\277a\r\nb c\r\n\r\n' \
-    'a\rb c\r' '\357\273\277a\r\n\357\273\277b c\r\n'; do
+    '\357\273\277a\r\n\357\273\277b c\r\n'; do
 	is "the list $list has two jobs" "$(added "$list")" '["a","b c"]'
 done
 is "-0 keeps line ends in a job" "$(added 'a\r\nb\0\0 \0c' -0)" \
     '["a\r\nb"," ","c"]'
 like "a list in UTF-16 is refused" "$(added '\377\376a\0\n\0' 2>&1)" \
     '*UTF-16*\[\]'
-like "a forgotten -0 is reported" "$(added 'a\0b\0' 2>&1)" '*-0 would split*'
+for list in 'a\rb' 'a\rb\n'; do
+	like "a carriage return ends no line in $list" "$(added "$list" 2>&1)" \
+	    '*line 1: contains a carriage return*\[\]'
+done
+like "a forgotten -0 is reported" "$(added 'a\0b\0' 2>&1)" \
+    '*NUL*-0 would split*\[\]'
+like "a pipe ends at the first line that is not text" \
+    "$(added 'a\n\n\377\376b\0\n\0c\0\n\0' 2>&1)" \
+    '*line 3: *UTF-16*line 3 and later lines are missing?\["a"\]'
+{ seq 20000 && printf 'caf\351\n'; } >list
+must_fail "a file with a line in Latin-1 is refused" 65 \
+    raftctl job add saved <list
+like "no job of that file is added" "$(cat "$T/err")$(raftctl job ls saved)" \
+    '*line 20001: not UTF-8*line 1 and later lines are missing'
+printf 'title\na\n' >list
+is "a file is read from its current position" \
+    "$({ read -r _ && raftctl job add saved; } <list
+    raftctl job ls saved | jq -r .value)" a
+raftctl del --prefix jobs/saved/ >/dev/null
 like "a misplaced -0 is reported" "$(echo | raftctl job add list -0 2>&1)" \
     '*before the queue'
 for word in --delay=1h --attempts=2 --null --del -t5s; do

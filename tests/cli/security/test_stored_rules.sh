@@ -86,7 +86,7 @@ must_fail "a rule with two prefixes" 65 raftctl access set bad
 like "the error has its line" "$(cat "$T/err")" "*line 2: *one key prefix*"
 printf 'cn:admin admin # \303\274\n# M\374ller\n' >bad
 must_fail "a comment in Latin-1" 65 raftctl access set bad
-like "the error has its line and cause" "$(cat "$T/err")" "*line 2 *UTF-8*"
+like "the error has its line and cause" "$(cat "$T/err")" "*line 2: not UTF-8*"
 must_fail "an empty file" 65 raftctl access set /dev/null
 must_fail "a missing file" 66 raftctl access set missing
 { cat rules && yes '# filler'; } | head -c 262145 >bad

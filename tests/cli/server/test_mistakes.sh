@@ -42,6 +42,14 @@ dir = /data/hostname=a
 election = 1s # heartbeat = 1s
 END
 
+ok "raftd accepts comments in Latin-1" \
+    check "$(printf '# M\374ller\nelection = 1s ; M\374ller')"
+check "$(printf 'name = M\374ller')"
+like "raftd refuses a value in Latin-1" "$? $(cat err)" "78 *line 4: not UTF-8*"
+check "$(printf '# note\relection = 1s')"
+like "raftd refuses a setting after a single carriage return" "$? $(cat err)" \
+    "78 *line 4: contains a carriage return*"
+
 for line in 'cluster = prod # note' 'cluster = "prod"' 'name = one #note'; do
 	check "$line"
 	like "raftd warns of '$line', and keeps the value" "$? $(cat err)" \

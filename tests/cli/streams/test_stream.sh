@@ -24,6 +24,16 @@ ok "tail -j prints id, value, key, revision and group" \
 printf 'a\0b\n\nlast' | raftctl append odd
 is "append accepts any bytes and a missing final newline" \
     "$(raftctl tail --all odd | od -An -c | tr -d ' \n')" 'a\0b\n\nlast\n'
+printf '\357\273\277a\r\ncaf\351\n50%%\r100%%\r\nb\r\n' >"$T/saved"
+printf 'a\ncaf\351\n50%%\r100%%\r\nb\n' >"$T/want"
+like "append warns once of lines that are not text" \
+    "$(raftctl append saved <"$T/saved" 2>&1; echo "status $?")" \
+    'raftctl: line 2: not UTF-8*appended unchanged?status 0'
+raftctl tail --all saved >"$T/all"
+ok "it keeps those lines, and trims the others" cmp "$T/want" "$T/all"
+raftctl append --raw-value raw <"$T/saved" >"$T/all" 2>&1
+raftctl tail --all raw >>"$T/all"
+ok "--raw-value keeps each byte, without a warning" cmp "$T/saved" "$T/all"
 printf 'one\nvalue\n' | raftctl append odd -
 is "append - reads one value from a pipe" "$(raftctl tail -n 1 odd)" "one
 value"

@@ -59,10 +59,8 @@ must_fail "a compressed value is not stored" 1 raftctl get packed
 is "a compressed request of an etcd client returns 415" "$(echo {} | gzip |
     status -H 'Content-Encoding: gzip' --data-binary @- \
 	"http://$at/v3/maintenance/status")" 415
-for coding in Identity UTF-8; do
-	is "the content encoding '$coding' is accepted" "$(status -X PUT -d x \
-	    -H "Content-Encoding: $coding" "http://$at/v1/kv/packed")" 204
-done
+is "the content encoding 'Identity' is accepted" "$(status -X PUT -d x \
+    -H "Content-Encoding: Identity" "http://$at/v1/kv/packed")" 204
 
 is "OPTIONS over HTTP/1.0, as haproxy sends it, returns 204" \
     "$(status --http1.0 -X OPTIONS "http://$at/")" 204

@@ -35,7 +35,12 @@ teardown(void)
 static int
 parse_text(const char *t, struct errtext *et)
 {
-	return settings_text("/etc/raftkit/client.conf", t, strlen(t), et);
+	FILE *f = fopen(name, "w");
+
+	ck_assert_ptr_nonnull(f);
+	(void)fputs(t, f);
+	ck_assert_int_eq(fclose(f), 0);
+	return settings_read(et);
 }
 
 START_TEST(test_file_applies_where_a_variable_is_missing)
@@ -66,10 +71,15 @@ END_TEST
 
 START_TEST(test_later_file_overrides_an_earlier_one)
 {
+	struct settings s = {};
+
 	ck_assert_int_eq(parse_text("group = a\nendpoints = /s\n", NULL), 0);
+	ck_assert_int_eq(settings_load(&s, NULL), 0);
 	ck_assert_int_eq(parse_text("group = b\n", NULL), 0);
-	ck_assert_str_eq(settings_get("RAFT_GROUP"), "b");
-	ck_assert_str_eq(settings_get("RAFT_ENDPOINTS"), "/s");
+	ck_assert_int_eq(settings_load(&s, NULL), 0);
+	ck_assert_str_eq(settings_value(&s, "RAFT_GROUP"), "b");
+	ck_assert_str_eq(settings_value(&s, "RAFT_ENDPOINTS"), "/s");
+	settings_release(&s);
 }
 END_TEST
 
@@ -80,10 +90,11 @@ START_TEST(test_quotes_are_removed_unless_a_file_has_them)
 
 	ck_assert_int_eq(parse_text(text, NULL), 0);
 	ck_assert_str_eq(settings_get("RAFT_GROUP"), "a");
-	ck_assert_str_eq(settings_get("RAFT_TLS_CA"), "/etc/raftkit/ca");
+	(void)snprintf(path, sizeof(path), "%s/ca", dir);
+	ck_assert_str_eq(settings_get("RAFT_TLS_CA"), path);
 	(void)snprintf(path, sizeof(path), "%s/'ca'", dir);
 	ck_assert_int_eq(symlink(".", path), 0);
-	ck_assert_int_eq(settings_text(name, text, strlen(text), NULL), 0);
+	ck_assert_int_eq(parse_text(text, NULL), 0);
 	ck_assert_int_eq(unlink(path), 0);
 	ck_assert_str_eq(settings_get("RAFT_TLS_CA"), path);
 }
@@ -123,7 +134,7 @@ START_TEST(test_error_names_the_line)
 
 	ck_assert_int_eq(parse_text(bad[_i].text, &et), -EINVAL);
 	ck_assert_msg(strstr(et.text, bad[_i].why) != NULL, "%s", et.text);
-	ck_assert_ptr_nonnull(strstr(et.text, "/etc/raftkit/client.conf"));
+	ck_assert_ptr_nonnull(strstr(et.text, name));
 }
 END_TEST
 

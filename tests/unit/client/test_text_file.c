@@ -12,48 +12,73 @@
 #include "raftctl/lib/base/base64.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/utf8.h"
 #include "tests/common/suite.h"
 
 static struct errtext et;
 
 /* ---- text --------------------------------------------------------------- */
 
+#define SAVED(text) text, sizeof(text) - 1
+
 static const struct {
 	const char *saved;
 	size_t len;
+	enum text_kind kind;
 	const char *want, *says; /* want NULL: refused with this */
 } texts[] = {
-    {"a\nb", 3, "a\nb", NULL},
-    {"", 0, "", NULL},
-    {"\xef\xbb\xbf"
-     "a\r\nb\r\n",
-	9, "a\nb\n", NULL},
-    {"a\rb\r", 4, "a\nb\n", NULL},
-    {"caf\xe9", 4, "caf\xe9", NULL},
-    {"\xff\xfe"
-     "a\0",
-	4, NULL, "UTF-16"},
-    {"\xfe\xff\0a", 4, NULL, "UTF-16"},
-    {"a\0b\0", 4, NULL, "UTF-16"},
-    {"\0a\0b", 4, NULL, "UTF-16"},
-    {"\xff\xfe\0\0a\0\0\0", 8, NULL, "UTF-32"},
-    {"a\r\nbc\0", 6, NULL, "line 2: contains a NUL"},
+    {SAVED("a\nb"), TEXT_PLAIN, "a\nb", NULL},
+    {SAVED(""), TEXT_PLAIN, "", NULL},
+    {SAVED("\ufeffa\r\n\ufeff\u00e9\r\r\nc\r"), TEXT_PLAIN, "a\n\u00e9\nc",
+	NULL},
+    {SAVED("a\rb\r"), TEXT_PLAIN, NULL, "line 1: contains a carriage return"},
+    {SAVED("\ncaf\351"), TEXT_PLAIN, NULL, "line 2: not UTF-8"},
+    {SAVED("\377\376a\0"), TEXT_PLAIN, NULL, "UTF-16"},
+    {SAVED("a\r\nbc\0"), TEXT_PLAIN, NULL, "line 2: contains a NUL"},
+    {SAVED("# \351"), TEXT_PLAIN, NULL, "not UTF-8"},
+    {SAVED("# \351\na ; \351"), TEXT_COMMENTED, "# \351\na ; \351", NULL},
+    {SAVED("#\n\351 # a"), TEXT_COMMENTED, NULL, "line 2: not UTF-8"},
+    {SAVED("# a\rb = c"), TEXT_COMMENTED, NULL, "carriage return"},
+    {SAVED("\ufeff\351\rb\r\n"), TEXT_BYTES, "\351\rb\n", NULL},
+    {SAVED("a\0"), TEXT_BYTES, NULL, "line 1: contains a NUL"},
 };
 
 START_TEST(test_text_is_converted_or_refused)
 {
 	char text[32];
-	size_t len = texts[_i].len;
+	int error;
 
-	memcpy(text, texts[_i].saved, len);
+	memcpy(text, texts[_i].saved, texts[_i].len);
+	error = text_clean(text, texts[_i].len, texts[_i].kind, 1, &et);
 	if (texts[_i].want == NULL) {
-		ck_assert_int_eq(text_clean(text, &len, &et), -EBADMSG);
+		ck_assert_int_eq(error, -EBADMSG);
 		ck_assert_ptr_nonnull(strstr(et.text, texts[_i].says));
 		return;
 	}
-	ck_assert_int_eq(text_clean(text, &len, &et), 0);
-	ck_assert_uint_eq(len, strlen(texts[_i].want));
-	ck_assert_mem_eq(text, texts[_i].want, len);
+	ck_assert_int_eq(error, 0);
+	ck_assert_str_eq(text, texts[_i].want);
+}
+END_TEST
+
+/* Put the bytes at the limits of UTF-8 at each place in a word. */
+START_TEST(test_utf8_is_what_jansson_accepts)
+{
+	static const uint8_t edges[] = {0x41, 0x7f, 0x80, 0x8f, 0x90, 0x9f,
+	    0xa0, 0xbf, 0xc1, 0xc2, 0xdf, 0xe0, 0xed, 0xf0, 0xf4, 0xf5};
+	unsigned wrong = 0;
+
+	for (unsigned n = 0; n <= UINT16_MAX; n++) {
+		const size_t at = n % 11, len = at + 1 + (n % 7);
+		char text[] = "abcdefghijklmnopq";
+		json_t *j;
+
+		for (unsigned i = 0; i < 4; i++)
+			text[at + i] = (char)edges[(n >> (4 * i)) & 15];
+		j = json_stringn(text, len);
+		wrong += utf8_is_valid(text, len) != (j != NULL);
+		json_decref(j);
+	}
+	ck_assert_uint_eq(wrong, 0);
 }
 END_TEST
 
@@ -61,21 +86,24 @@ START_TEST(test_file_is_loaded_completely_or_refused)
 {
 	char path[] = "/tmp/test_text.XXXXXX", *text = NULL;
 	int fd = mkstemp(path);
-	size_t len = 0;
+	char start[4];
 
 	ck_assert_int_ge(fd, 0);
 	for (int i = 0; i < 20000; i++)
 		ck_assert_int_eq(write(fd, "line\r\n", 6), 6);
 	(void)close(fd);
-	ck_assert_int_eq(text_load(path, 200000, &text, &len, &et), 0);
-	ck_assert_uint_eq(len, 100000);
-	ck_assert_str_eq(text + len - 5, "line\n");
+	ck_assert_int_eq(text_load(path, 200000, TEXT_PLAIN, &text, &et), 0);
+	ck_assert_uint_eq(strlen(text), 100000);
+	ck_assert_str_eq(text + 99995, "line\n");
 	free(text);
-	ck_assert_int_eq(text_load(path, 119999, &text, &len, &et), -EFBIG);
+	ck_assert_int_eq(
+	    text_load(path, 119999, TEXT_PLAIN, &text, &et), -EFBIG);
 	ck_assert_ptr_nonnull(strstr(et.text, path));
+	ck_assert_str_eq(text_peek(start, sizeof(start), "%s", path), "lin");
 	(void)unlink(path);
-	ck_assert_int_eq(text_load(path, 100, &text, &len, &et), -ENOENT);
-	ck_assert_int_eq(text_load("/tmp", 100, &text, &len, &et), -EIO);
+	ck_assert_str_eq(text_peek(start, sizeof(start), "%s", path), "");
+	ck_assert_int_eq(text_load(path, 100, TEXT_PLAIN, &text, &et), -ENOENT);
+	ck_assert_int_eq(text_load("/tmp", 100, TEXT_PLAIN, &text, &et), -EIO);
 }
 END_TEST
 
@@ -128,6 +156,7 @@ static const struct {
     {"\n \r\n", ""},
     {"{\"a\":1}\n{\"b\":2}\n", "1:{\"a\":1};2:{\"b\":2};"},
     {"\xef\xbb\xbf{}\r\n\r\n{}", "1:{};3:{};"},
+    {"\ufeff{}\n\ufeff{}", "1:{};2:{};"},
     {"{\n \"a\": {\"b\": [1, {}]}\n}\n{}\n",
 	"1:{\n \"a\": {\"b\": [1, {}]}\n};4:{};"},
     {"[{\"a\":1},\n{},{}\n]\n", "1:{\"a\":1};2:{};2:{};"},
@@ -281,6 +310,7 @@ main(void)
 
 	tcase_add_loop_test(t, test_text_is_converted_or_refused, 0,
 	    sizeof(texts) / sizeof(texts[0]));
+	tcase_add_test(t, test_utf8_is_what_jansson_accepts);
 	tcase_add_test(t, test_file_is_loaded_completely_or_refused);
 	tcase_add_loop_test(t, test_base64_variants_are_decoded, 0,
 	    sizeof(codes) / sizeof(codes[0]));

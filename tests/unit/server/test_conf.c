@@ -257,10 +257,6 @@ START_TEST(test_file_limits_values_but_not_lines)
 	line[sizeof(line) - 1] = '\0';
 	ck_assert_int_eq(text(line), -EINVAL);
 	ck_assert_ptr_nonnull(strstr(et.text, "f.conf:1:"));
-	ck_assert_int_eq(
-	    conf_parse_text(&conf, "f.conf", "id = 1\n\0\n", 9, &et), -EINVAL);
-	ck_assert_ptr_nonnull(
-	    strstr(et.text, "f.conf:2: the line contains a NUL"));
 }
 END_TEST
 
