@@ -21,6 +21,7 @@
 #include "faults/fault.h"
 #include "faults/spawn.h"
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/program/child.h"
 
@@ -368,19 +369,12 @@ strace_body(const struct lab_faults *s, const struct fault *f)
 static bool
 is_traced(pid_t pid)
 {
-	char path[64], line[256];
-	int tracer = 0;
-	FILE *f;
+	char text[1024];
+	const char *field =
+	    strstr(text_peek(text, sizeof(text), "/proc/%d/status", (int)pid),
+		"TracerPid:");
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/status", (int)pid);
-	f = fopen(path, "re");
-	if (f == NULL)
-		return false;
-	while (fgets(line, sizeof(line), f) != NULL)
-		if (sscanf(line, "TracerPid: %d", &tracer) == 1)
-			break;
-	(void)fclose(f);
-	return tracer != 0;
+	return field != NULL && strtol(strchr(field, ':') + 1, NULL, 10) != 0;
 }
 
 static int

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "faults/fault.h"
+#include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/base/units.h"
 
 void
@@ -165,21 +166,13 @@ load_one(struct lab_faults *s, const struct kind *table, const char *name,
 static void
 load_next(struct lab_faults *s)
 {
-	char path[PATH_MAX], line[32] = "";
+	char path[PATH_MAX], line[32];
 	uint64_t next;
-	FILE *f;
 
-	s->next_id = 1;
 	journal_path(&s->lab, "next", path);
-	f = fopen(path, "re");
-	if (f == NULL)
-		return;
-	if (fgets(line, sizeof(line), f) != NULL) {
-		line[strcspn(line, "\n")] = '\0';
-		if (units_u64(line, &next) == 0 && next > 0)
-			s->next_id = next;
-	}
-	(void)fclose(f);
+	(void)text_peek(line, sizeof(line), "%s", path);
+	line[strcspn(line, "\n")] = '\0';
+	s->next_id = units_u64(line, &next) == 0 && next > 0 ? next : 1;
 }
 
 static int

@@ -12,67 +12,38 @@
 
 #include "raftctl/lib/base/address.h"
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/base/units.h"
 
 #define LINE_LEN 1024
 
 static void
-strip_newline(char *line)
-{
-	line[strcspn(line, "\n")] = '\0';
-}
-
-static int
-open_in(const struct lab *lab, const char *name, FILE **f)
-{
-	char path[PATH_MAX + 64];
-
-	(void)snprintf(path, sizeof(path), "%s/%s", lab->dir, name);
-	*f = fopen(path, "re");
-	return *f == NULL ? -errno : 0;
-}
-
-static void
 read_boot(char *boot, size_t size)
 {
-	FILE *f = fopen("/proc/sys/kernel/random/boot_id", "re");
-
-	if (f == NULL || fgets(boot, (int)size, f) == NULL)
+	if (*text_peek(boot, size, "/proc/sys/kernel/random/boot_id") == '\0')
 		(void)snprintf(boot, size, "unknown");
-	strip_newline(boot);
-	if (f != NULL)
-		(void)fclose(f);
+	boot[strcspn(boot, "\n")] = '\0';
 }
 
 static int
 read_lab(struct lab *lab, struct errtext *et)
 {
-	char line[LINE_LEN];
+	char text[LINE_LEN],
+	    *rest = text_peek(text, sizeof(text), "%s/lab", lab->dir);
+	const char *boot;
 	uint64_t count;
-	int ret = -EBADMSG;
-	FILE *f;
 
-	if (open_in(lab, "lab", &f) < 0)
+	if (text[0] == '\0')
 		return errtext(et, -ENOENT, "no lab in '%s'", lab->dir);
-	if (fgets(line, sizeof(line), f) == NULL ||
-	    strcmp(line, "raftlab 1\n") != 0 ||
-	    fgets(line, sizeof(line), f) == NULL)
-		goto out;
-	strip_newline(line);
-	lab->same_boot = strcmp(line, lab->boot) == 0;
-	if (fgets(line, sizeof(line), f) == NULL)
-		goto out;
-	strip_newline(line);
-	if (units_u64(line, &count) < 0 || count == 0 ||
+	if (strcmp(strsep(&rest, "\n"), "raftlab 1") != 0 ||
+	    (boot = strsep(&rest, "\n")) == NULL || rest == NULL ||
+	    units_u64(strsep(&rest, "\n"), &count) < 0 || count == 0 ||
 	    count > LAB_SERVERS_MAX)
-		goto out;
+		return errtext(
+		    et, -EBADMSG, "'%s/lab' is not a valid lab file", lab->dir);
+	lab->same_boot = strcmp(boot, lab->boot) == 0;
 	lab->count = (unsigned)count;
-	ret = 0;
-out:
-	(void)fclose(f);
-	return ret < 0 ? errtext(et, ret, "'%s/lab' is not a valid lab file",
-			     lab->dir)
-		       : 0;
+	return 0;
 }
 
 /* Parse a line with ID, peer address and client address, separated by tabs. */
@@ -108,18 +79,17 @@ read_address(struct lab *lab, char *line)
 static int
 read_addresses(struct lab *lab, struct errtext *et)
 {
-	char line[LINE_LEN];
+	char path[PATH_MAX + 16], *text, *rest;
 	int ret = 0;
-	FILE *f;
 
-	if (open_in(lab, "addresses", &f) < 0)
+	(void)snprintf(path, sizeof(path), "%s/addresses", lab->dir);
+	if (text_load(path, (size_t)LAB_SERVERS_MAX * LINE_LEN, TEXT_BYTES,
+		&text, NULL) < 0)
 		return errtext(
 		    et, -EBADMSG, "'%s/addresses' is missing", lab->dir);
-	while (ret == 0 && fgets(line, sizeof(line), f) != NULL) {
-		strip_newline(line);
-		ret = read_address(lab, line);
-	}
-	(void)fclose(f);
+	for (rest = text; ret == 0 && rest != NULL && *rest != '\0';)
+		ret = read_address(lab, strsep(&rest, "\n"));
+	free(text);
 	if (ret < 0)
 		return errtext(et, ret, "'%s/addresses' is damaged", lab->dir);
 	return 0;
@@ -192,7 +162,7 @@ export_certificate(const struct lab *lab, struct errtext *et)
 int
 lab_open(struct lab *lab, const char *dir, struct errtext *et)
 {
-	FILE *f;
+	char path[PATH_MAX + 16];
 	int ret;
 
 	memset(lab, 0, sizeof(*lab));
@@ -207,15 +177,10 @@ lab_open(struct lab *lab, const char *dir, struct errtext *et)
 	name_run(lab);
 	if ((ret = lab_read_again(lab, et)) < 0)
 		return ret;
-	if (open_in(lab, "netns", &f) == 0) {
-		if (fgets(lab->netns, sizeof(lab->netns), f) != NULL)
-			strip_newline(lab->netns);
-		(void)fclose(f);
-	}
-	if (open_in(lab, "disk", &f) == 0) {
-		lab->disk = true;
-		(void)fclose(f);
-	}
+	(void)text_peek(lab->netns, sizeof(lab->netns), "%s/netns", lab->dir);
+	lab->netns[strcspn(lab->netns, "\n")] = '\0';
+	(void)snprintf(path, sizeof(path), "%s/disk", lab->dir);
+	lab->disk = access(path, F_OK) == 0;
 	return export_certificate(lab, et);
 }
 
@@ -252,19 +217,13 @@ lab_open_deleted(struct lab *lab, const char *dir)
 int
 proc_start(pid_t pid, char *state, uint64_t *start)
 {
-	char path[64], line[LINE_LEN], *p;
+	char line[LINE_LEN], *p;
 	unsigned long threads = 0;
 	unsigned long long at;
-	FILE *f;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
-	f = fopen(path, "re");
-	if (f == NULL)
-		return -ESRCH;
-	p = fgets(line, sizeof(line), f);
-	(void)fclose(f);
 	/* the process name can contain spaces and parentheses */
-	p = p == NULL ? NULL : strrchr(line, ')');
+	p = strrchr(
+	    text_peek(line, sizeof(line), "/proc/%d/stat", (int)pid), ')');
 	if (p == NULL || p[1] == '\0')
 		return -ESRCH;
 	*state = p[2];
@@ -299,15 +258,12 @@ int
 proc_from_file(const char *path, pid_t *pid, uint64_t *start)
 {
 	unsigned long long at;
-	int number, got;
-	FILE *f;
+	char text[64];
+	int number;
 
-	f = fopen(path, "re");
-	if (f == NULL)
-		return -ESRCH;
-	got = fscanf(f, "%d %llu", &number, &at);
-	(void)fclose(f);
-	if (got != 2 || !proc_is(number, at))
+	if (sscanf(text_peek(text, sizeof(text), "%s", path), "%d %llu",
+		&number, &at) != 2 ||
+	    !proc_is(number, at))
 		return -ESRCH;
 	*pid = number;
 	*start = at;

@@ -96,17 +96,11 @@ parse_line(struct plan *p, char *text, unsigned line, struct errtext *et)
 int
 plan_read(struct plan *p, char *text, struct errtext *et)
 {
-	char *end;
 	int ret = 0;
 
 	p->count = 0;
-	for (unsigned line = 1; ret == 0 && *text != '\0'; line++) {
-		end = text + strcspn(text, "\n");
-		if (*end != '\0')
-			*end++ = '\0';
-		ret = parse_line(p, text, line, et);
-		text = end;
-	}
+	for (unsigned line = 1; ret == 0 && text != NULL; line++)
+		ret = parse_line(p, strsep(&text, "\n"), line, et);
 	return ret;
 }
 

@@ -18,6 +18,7 @@
 #include "loadgen/load/hist.h"
 #include "loadgen/option.h"
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/program_files.h"
 
@@ -456,17 +457,10 @@ static unsigned long long
 read_cpu_ticks(long pid)
 {
 	unsigned long long user, sys;
-	char path[64], line[1024], *p;
-	FILE *f;
+	char line[1024], *p;
 
-	(void)snprintf(path, sizeof(path), "/proc/%ld/stat", pid);
-	f = fopen(path, "re");
-	if (f == NULL)
-		return 0;
-	p = fgets(line, sizeof(line), f);
-	(void)fclose(f);
 	/* skip the process name, which can contain spaces and parentheses */
-	p = p != NULL ? strrchr(line, ')') : NULL;
+	p = strrchr(text_peek(line, sizeof(line), "/proc/%ld/stat", pid), ')');
 	if (p == NULL ||
 	    sscanf(p, ") %*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %llu %llu",
 		&user, &sys) != 2)
@@ -477,22 +471,14 @@ read_cpu_ticks(long pid)
 double
 lab_cpu_s(struct lab *lab)
 {
-	char path[PATH_MAX + 32];
 	unsigned long long sum = 0;
-	unsigned id;
-	long pid;
-	FILE *f;
+	char pid[32];
 
-	for (id = 1; id <= LAB_SERVERS_MAX; id++) {
-		(void)snprintf(
-		    path, sizeof(path), "%s/lab/%u.pid", lab->dir, id);
-		f = fopen(path, "re");
-		if (f == NULL)
-			break;
-		if (fscanf(f, "%ld", &pid) == 1 && pid > 1)
-			sum += read_cpu_ticks(pid);
-		(void)fclose(f);
-	}
+	for (unsigned id = 1; id <= LAB_SERVERS_MAX &&
+			      *text_peek(pid, sizeof(pid), "%s/lab/%u.pid",
+				  lab->dir, id) != '\0';
+	     id++)
+		sum += read_cpu_ticks(strtol(pid, NULL, 10));
 	return (double)sum / (double)sysconf(_SC_CLK_TCK);
 }
 

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "raftctl/agent/address.h"
+#include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/program_files.h"
 
@@ -51,23 +52,6 @@ is_in_series(int directory)
 	return is_recent;
 }
 
-/* Read the text "PID (NAME) STATE PARENT ...".  Return false if missing. */
-static bool
-read_process(long pid, char text[PROCESS_TEXT_MAX])
-{
-	ssize_t n;
-	int fd;
-
-	(void)snprintf(text, PROCESS_TEXT_MAX, "/proc/%ld/stat", pid);
-	fd = open(text, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return false;
-	n = read(fd, text, PROCESS_TEXT_MAX - 1);
-	(void)close(fd);
-	text[n > 0 ? n : 0] = '\0';
-	return true;
-}
-
 /*
  * Return true if the last agent is a zombie.  The first process of many
  * containers reaps no children, so further agents would use up the process IDs.
@@ -78,8 +62,9 @@ has_left_zombie(int directory)
 	char text[PROCESS_TEXT_MAX] = "";
 
 	return readlinkat(directory, AGENT_LAST, text, sizeof(text) - 1) > 0 &&
-	       read_process(strtol(text, NULL, 10), text) &&
-	       strstr(text, " (" AGENT_PROGRAM ") Z ") != NULL;
+	       strstr(text_peek(text, sizeof(text), "/proc/%ld/stat",
+			  strtol(text, NULL, 10)),
+		   " (" AGENT_PROGRAM ") Z ") != NULL;
 }
 
 /* Return the parent, 0 for the first process, or -1 for a guard or error. */
@@ -88,7 +73,8 @@ parent_unless_guard(long pid)
 {
 	char text[PROCESS_TEXT_MAX], *end;
 
-	if (!read_process(pid, text))
+	/* The text is "PID (NAME) STATE PARENT ...". */
+	if (*text_peek(text, sizeof(text), "/proc/%ld/stat", pid) == '\0')
 		return pid == 1 ? 0 : -1;
 	end = strrchr(text, ')');
 	if (end == NULL || strlen(end) < sizeof(") S") ||

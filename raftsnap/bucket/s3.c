@@ -27,6 +27,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/base64.h"
+#include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftsnap/base/errors.h"
@@ -240,17 +241,10 @@ read_text(int fd, char *text, size_t size)
 static uint64_t
 bytes_read(pid_t pid)
 {
-	char path[64], text[256] = "";
-	const char *line;
-	int fd;
+	char text[256];
+	const char *line = strstr(
+	    text_peek(text, sizeof(text), "/proc/%d/io", (int)pid), "rchar: ");
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/io", (int)pid);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return 0;
-	read_text(fd, text, sizeof(text));
-	(void)close(fd);
-	line = strstr(text, "rchar: ");
 	return line == NULL ? 0 : strtoull(line + strlen("rchar: "), NULL, 10);
 }
 

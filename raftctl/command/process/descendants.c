@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/array.h"
+#include "raftctl/lib/base/text_file.h"
 
 struct process {
 	pid_t pid, parent;
@@ -26,18 +27,11 @@ struct process {
 static bool
 read_parent(const char *pid, pid_t *parent)
 {
-	char path[64], text[512], *end;
-	int fd, value;
-	ssize_t n;
+	char text[512];
+	const char *end =
+	    strrchr(text_peek(text, sizeof(text), "/proc/%s/stat", pid), ')');
+	int value;
 
-	(void)snprintf(path, sizeof(path), "/proc/%.20s/stat", pid);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return false;
-	n = read(fd, text, sizeof(text) - 1);
-	(void)close(fd);
-	text[n > 0 ? n : 0] = '\0';
-	end = strrchr(text, ')');
 	if (end == NULL || sscanf(end, ") %*c %d", &value) != 1)
 		return false;
 	*parent = (pid_t)value;

@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/lib/base/text_file.h"
+
 /* ---- the group of a position --------------------------------------------- */
 
 enum home { HOME_NONE, HOME_ENTRIES, HOME_KAFKA };
@@ -14,13 +16,10 @@ enum home { HOME_NONE, HOME_ENTRIES, HOME_KAFKA };
 static enum home
 find_cursor_home(const char *path)
 {
-	FILE *f = fopen(path, "re");
-	char separator = '\0';
+	char text[64], separator = '\0';
 
-	if (f == NULL)
-		return HOME_NONE;
-	(void)fscanf(f, "%*[0-9]%c", &separator);
-	fclose(f);
+	(void)sscanf(
+	    text_peek(text, sizeof(text), "%s", path), "%*[0-9]%c", &separator);
 	return separator == '-'	  ? HOME_ENTRIES
 	       : separator == ' ' ? HOME_KAFKA
 				  : HOME_NONE;

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/text_file.h"
 
 bool
 idle_end_period(struct idle_period *p, uint64_t now_ns)
@@ -21,13 +22,11 @@ idle_end_period(struct idle_period *p, uint64_t now_ns)
 size_t
 idle_resident_bytes(void)
 {
-	FILE *f = fopen("/proc/self/statm", "re");
-	size_t pages = 0, shared = 0;
+	size_t pages, shared;
+	char text[128];
 
-	if (f == NULL)
+	if (sscanf(text_peek(text, sizeof(text), "/proc/self/statm"),
+		"%*u %zu %zu", &pages, &shared) != 2)
 		return 0;
-	if (fscanf(f, "%*u %zu %zu", &pages, &shared) != 2)
-		pages = 0;
-	(void)fclose(f);
 	return (pages - shared) * (size_t)getpagesize();
 }

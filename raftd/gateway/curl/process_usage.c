@@ -10,14 +10,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-static FILE *
-open_proc_file(pid_t pid, const char *name)
-{
-	char path[64];
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, name);
-	return fopen(path, "re");
-}
+#include "raftctl/lib/base/text_file.h"
 
 /*
  * Return the boot time in seconds since 1970, or -1.  Use btime from
@@ -47,20 +40,14 @@ boot_time(void)
 static void
 read_stat(pid_t pid, struct process_usage *p)
 {
-	FILE *f = open_proc_file(pid, "stat");
 	double ticks = (double)sysconf(_SC_CLK_TCK), boot;
 	unsigned long long user, system, began, pages;
 	char text[1024], *end;
-	size_t len;
 
-	if (f == NULL)
-		return;
-	len = fread(text, 1, sizeof(text) - 1, f);
-	(void)fclose(f);
-	text[len] = '\0';
 	/* Start after the program name, which can contain spaces and
 	 * parentheses. */
-	end = strrchr(text, ')');
+	end = strrchr(
+	    text_peek(text, sizeof(text), "/proc/%d/stat", (int)pid), ')');
 	if (end == NULL ||
 	    sscanf(end,
 		") %*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %llu %llu "

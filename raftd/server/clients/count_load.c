@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/text_file.h"
 #include "raftd/fsm/fsm.h"
 
 #define SAMPLE_NS UINT64_C(250000000)
@@ -25,11 +26,10 @@ static_assert(LOAD_LEASES + FSM_TABLES == LOAD_FIGURES, "a figure per table");
 void
 count_find_process(struct conn *c)
 {
-	char path[32], name[LOAD_PROGRAM_MAX];
+	char name[LOAD_PROGRAM_MAX + 1];
 	struct ucred u;
 	socklen_t len = sizeof(u);
-	ssize_t n;
-	int fd;
+	size_t n;
 
 	/* The ID is 0 if the process is in another namespace. */
 	if (!c->is_unix || c->pid != 0 ||
@@ -37,14 +37,9 @@ count_find_process(struct conn *c)
 	    u.pid <= 0)
 		return;
 	c->pid = (uint32_t)u.pid;
-	(void)snprintf(path, sizeof(path), "/proc/%u/comm", c->pid);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return;
-	n = read(fd, name, sizeof(name));
+	n = strlen(text_peek(name, sizeof(name), "/proc/%u/comm", c->pid));
 	if (n > 1) /* omit the newline */
-		load_set_program(c->program, mp_span(name, (size_t)n - 1));
-	(void)close(fd);
+		load_set_program(c->program, mp_span(name, n - 1));
 }
 
 void

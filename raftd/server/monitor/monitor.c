@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/text_file.h"
 #include "raftd/host/host.h"
 #include "raftd/host/report/health.h"
 #include "raftd/host/report/metrics.h"
@@ -61,14 +62,11 @@ get_others(const struct monitor *m, const struct groups *groups,
 static uint64_t
 resident_bytes(void)
 {
-	unsigned long long size = 0, resident = 0;
-	FILE *f = fopen("/proc/self/statm", "re");
+	unsigned long long resident = 0;
+	char text[128];
 
-	if (f == NULL)
-		return 0;
-	if (fscanf(f, "%llu %llu", &size, &resident) != 2)
-		resident = 0;
-	(void)fclose(f);
+	(void)sscanf(text_peek(text, sizeof(text), "/proc/self/statm"),
+	    "%*u %llu", &resident);
 	return resident * (uint64_t)sysconf(_SC_PAGESIZE);
 }
 

@@ -5,7 +5,10 @@
 
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+
+#include "raftctl/lib/base/text_file.h"
 
 #define LIMIT_PATH_MAX 4096
 
@@ -18,16 +21,10 @@ cgroup_min(uint64_t a, uint64_t b)
 uint64_t
 cgroup_read(const char *dir, const char *file)
 {
-	char path[LIMIT_PATH_MAX];
-	long long n = 0;
-	FILE *f;
+	char text[32];
+	const long long n = strtoll(
+	    text_peek(text, sizeof(text), "%s/%s", dir, file), NULL, 10);
 
-	(void)snprintf(path, sizeof(path), "%s/%s", dir, file);
-	if ((f = fopen(path, "re")) == NULL)
-		return 0;
-	if (fscanf(f, "%lld", &n) != 1)
-		n = 0;
-	(void)fclose(f);
 	return n > 0 ? (uint64_t)n : 0;
 }
 

@@ -3,29 +3,25 @@
  */
 #include "raftd/server/os/memory.h"
 
-#include <limits.h>
-#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <sys/sysinfo.h>
 
+#include "raftctl/lib/base/text_file.h"
 #include "raftd/server/os/control_group.h"
 
 static uint64_t
 get_machine_memory(const char *root)
 {
-	char path[PATH_MAX], line[256];
-	unsigned long long kb = 0;
-	FILE *f;
+	char text[256];
+	const char *field =
+	    strstr(text_peek(text, sizeof(text), "%s/proc/meminfo", root),
+		"MemTotal:");
 
-	(void)snprintf(path, sizeof(path), "%s/proc/meminfo", root);
-	f = fopen(path, "re");
-	if (f == NULL)
-		return 0;
-	while (fgets(line, sizeof(line), f) != NULL)
-		if (sscanf(line, "MemTotal: %llu kB", &kb) == 1)
-			break;
-	(void)fclose(f);
-	return (uint64_t)kb * 1024;
+	return field == NULL
+		   ? 0
+		   : strtoull(strchr(field, ':') + 1, NULL, 10) * 1024;
 }
 
 static uint64_t
