@@ -92,8 +92,9 @@ struct append {
 	uint64_t *blanks;
 	char separator; /* of the entries in the input */
 	uint64_t lines_read;
-	bool is_text;	 /* all of `data` has passed text_check() */
-	bool has_warned; /* of a line that is not text */
+	bool only_checks; /* the lines, see check_file() */
+	bool is_text;	  /* all of `data` has passed text_check() */
+	bool has_warned;  /* of a line that is not text */
 	/* queued entries, encoded as MessagePack */
 	struct mp_buf values;
 	uint32_t count, entries_max;
@@ -502,30 +503,33 @@ refuse_line(struct append *a, const struct wire_error *e)
 	return status >= 0 ? status : fail_lines(a, 1, e);
 }
 
-static bool
-is_job_valid(
-    const char *line, size_t len, uint64_t number, struct wire_error *e)
+/* Refuse the current line unless it is text. */
+static int
+require_text(struct append *a, const char *line, size_t len)
 {
+	struct wire_error e;
 	struct errtext et;
 
-	if (text_check(line, len, TEXT_PLAIN, number, &et) == 0)
-		return true;
-	(void)wire_fail(e, WIRE_DATA, WIRE_REASON_NONE,
-	    "%.120s; -0 would split the input at NUL bytes, and accept all "
-	    "others",
-	    et.text);
-	return false;
+	if (a->is_text ||
+	    text_check(line, len, TEXT_PLAIN, a->lines_read, &et) == 0)
+		return -1;
+	(void)wire_fail(&e, WIRE_DATA, WIRE_REASON_NONE, "%.120s; %s", et.text,
+	    a->jobs != NULL
+		? "-0 would split the input at NUL bytes, and accept all others"
+		: "--raw-value would append the bytes unchanged");
+	return refuse_line(a, &e);
 }
 
 static int
 queue_listed_job(struct append *a, const char *line, size_t len)
 {
-	struct wire_error e;
 	size_t blank = 0;
 
 	if (!a->jobs->ends_with_nul) {
-		if (!is_job_valid(line, len, a->lines_read, &e))
-			return refuse_line(a, &e);
+		const int status = require_text(a, line, len);
+
+		if (status >= 0)
+			return status;
 		line = text_trim(line, &len);
 		while (
 		    blank < len && (line[blank] == ' ' || line[blank] == '\t'))
@@ -537,16 +541,25 @@ queue_listed_job(struct append *a, const char *line, size_t len)
 	return -1;
 }
 
-/* Queue a line.  An entry need not be text, because a log must not stop. */
+static bool
+wants_text(const struct append *a)
+{
+	return a->jobs != NULL ? !a->jobs->ends_with_nul
+			       : !a->raw_value && !a->asks;
+}
+
+/* Queue a line.  An entry from a pipe need not be text: a log must not stop. */
 static int
 queue_line(struct append *a, const char *line, size_t len)
 {
 	const uint64_t number = ++a->lines_read;
 	struct errtext et;
 
+	if (a->only_checks)
+		return require_text(a, line, len);
 	if (a->jobs != NULL)
 		return queue_listed_job(a, line, len);
-	if (a->raw_value || a->asks)
+	if (!wants_text(a))
 		return queue_entry(a, line, len);
 	if (a->is_text || text_check(line, len, TEXT_PLAIN, number, &et) == 0) {
 		line = text_trim(line, &len);
@@ -556,34 +569,6 @@ queue_line(struct append *a, const char *line, size_t len)
 		a->has_warned = true;
 	}
 	return queue_entry(a, line, len);
-}
-
-/* If a list of jobs is a file, check all of it before any job is added. */
-static int
-check_job_file(struct append *a)
-{
-	const off_t start = lseek(STDIN_FILENO, 0, SEEK_CUR);
-	struct wire_error e;
-	uint64_t number = 0;
-	bool is_valid = true;
-	struct stat st;
-	ssize_t n;
-
-	if (fstat(STDIN_FILENO, &st) < 0 || !S_ISREG(st.st_mode))
-		return -1;
-	/* Read to the end, or `raftctl shell` would run the other lines. */
-	while ((n = getline(&a->data, &a->cap, stdin)) > 0) {
-		n -= a->data[n - 1] == '\n';
-		if (is_valid)
-			is_valid =
-			    is_job_valid(a->data, (size_t)n, ++number, &e);
-	}
-	if (!is_valid)
-		return fail_lines(a, 1, &e);
-	if (lseek(STDIN_FILENO, start, SEEK_SET) < 0)
-		return cli_fail_file(
-		    a->cli, CLI_EXIT_IO, "read", "standard input");
-	return -1;
 }
 
 /*
@@ -611,7 +596,8 @@ queue_lines(struct append *a, bool at_end)
 
 		(void)wire_fail(&e, WIRE_TOO_LARGE, WIRE_REASON_NONE,
 		    "value too long: more than %u bytes", WIRE_VALUE_LEN_MAX);
-		return refuse_line(a, &e);
+		/* No later line will be appended, so a check can end here. */
+		return a->only_checks ? 0 : refuse_line(a, &e);
 	}
 	if (status < 0 && at_end && p < end) {
 		status = queue_line(a, p, (size_t)(end - p));
@@ -668,19 +654,15 @@ prepare_following(struct append *a)
 }
 
 /*
- * Append each line of standard input as an entry.  If several lines are already
- * available, send them together.  Do not wait for a slow producer.
+ * Read standard input to its end.  If several lines are already available, send
+ * them together.  Do not wait for a slow producer.
  */
 static int
-append_lines(struct append *a)
+read_lines(struct append *a)
 {
 	ssize_t n = 1;
 	int status = -1;
 
-	a->line = 1;
-	if (a->jobs != NULL && !a->jobs->ends_with_nul)
-		status = check_job_file(a);
-	prepare_following(a);
 	while (status < 0 && n > 0) {
 		char *more = array_grow(a->data, &a->cap, a->len + READ_LEN, 1);
 
@@ -697,10 +679,46 @@ append_lines(struct append *a)
 			    a->cli, CLI_EXIT_IO, "read", "standard input");
 		a->len += (size_t)n;
 		status = queue_lines(a, n == 0);
-		if (status < 0 && (n == 0 || !has_more_input(a)))
+		if (status < 0 && !a->only_checks &&
+		    (n == 0 || !has_more_input(a)))
 			status = send_queued_entries(a);
 	}
 	return status;
+}
+
+/* If the input is a file, check all of its lines before any is appended. */
+static int
+check_file(struct append *a)
+{
+	const off_t start = lseek(STDIN_FILENO, 0, SEEK_CUR);
+	struct stat st;
+	int status;
+
+	if (fstat(STDIN_FILENO, &st) < 0 || !S_ISREG(st.st_mode))
+		return -1;
+	a->only_checks = true;
+	status = read_lines(a);
+	a->only_checks = false;
+	a->lines_read = a->scanned = a->len = 0;
+	/* After an error, `raftctl shell` must not run the other lines. */
+	if (lseek(STDIN_FILENO, status > 0 ? st.st_size : start, SEEK_SET) < 0)
+		return cli_fail_file(
+		    a->cli, CLI_EXIT_IO, "read", "standard input");
+	return status > 0 ? status : -1;
+}
+
+/* Append each line of standard input as an entry. */
+static int
+append_lines(struct append *a)
+{
+	int status;
+
+	a->line = 1;
+	status = wants_text(a) ? check_file(a) : -1;
+	if (status >= 0)
+		return status;
+	prepare_following(a);
+	return read_lines(a);
 }
 
 /* Append a value, which is an operand, or the input if it is NULL. */

@@ -26,11 +26,23 @@ is "append accepts any bytes and a missing final newline" \
     "$(raftctl tail --all odd | od -An -c | tr -d ' \n')" 'a\0b\n\nlast\n'
 printf '\357\273\277a\r\ncaf\351\n50%%\r100%%\r\nb\r\n' >"$T/saved"
 printf 'a\ncaf\351\n50%%\r100%%\r\nb\n' >"$T/want"
-like "append warns once of lines that are not text" \
-    "$(raftctl append saved <"$T/saved" 2>&1; echo "status $?")" \
+like "append warns once of lines from a pipe that are not text" \
+    "$(cat "$T/saved" | raftctl append saved 2>&1; echo "status $?")" \
     'raftctl: line 2: not UTF-8*appended unchanged?status 0'
 raftctl tail --all saved >"$T/all"
 ok "it keeps those lines, and trims the others" cmp "$T/want" "$T/all"
+like "append refuses a file with such a line" \
+    "$(raftctl append refused <"$T/saved" 2>&1; echo "status $?")" \
+    '*line 2: not UTF-8*--raw-value*0 lines were appended*status 65'
+{ seq 100000 && printf 'a\0b\0'; } >"$T/late"
+like "it finds the line at the end of a long file" \
+    "$(raftctl append refused <"$T/late" 2>&1; echo "status $?")" \
+    '*line 100001: *NUL*UTF-16*status 65'
+is "nothing of these files is appended" "$(raftctl tail --all refused)" ""
+printf '\357\273\277a\r\nb\r\n' >"$T/windows"
+raftctl append windows <"$T/windows"
+is "a file from Windows gives the lines of a clean one" \
+    "$(raftctl tail --all windows | od -An -c | tr -d ' \n')" 'a\nb\n'
 raftctl append --raw-value raw <"$T/saved" >"$T/all" 2>&1
 raftctl tail --all raw >>"$T/all"
 ok "--raw-value keeps each byte, without a warning" cmp "$T/saved" "$T/all"
