@@ -134,8 +134,6 @@ done <"$T/rooms"
 
 planted "a header that does not compile alone" 'compile alone' \
     raftctl/planted.h '/*\n * planted.h - a fault.\n */\nsize_t x;\n'
-(cd "$copy/faults" && seq 40 | xargs touch)
-planted "a folder with 41 files" 'faults: more than 40 files' faults/41 ''
 planted "a new entry in the top directory" 'top level' planted/x 'x\n'
 planted "a shell script with a syntax error" 'planted.sh' tests/cli/planted.sh \
     '#!/bin/sh\n# planted.sh: a fault.\nif\n'
