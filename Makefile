@@ -285,7 +285,7 @@ $(B)/$(SHIM) $(B)/tests/jq/quick_start.so:
 
 # Programs and shared libraries use the same objects of these layers.  The
 # second flag keeps their calls as fast as in a program.
-SHARED = $(addprefix raftctl/lib/,base wire tls client)
+SHARED = $(addprefix raftctl/lib/,base wire records tls client)
 PIC = -fPIC -fno-semantic-interposition
 $(foreach d,$(SHARED) $(PUBLIC) raftctl/lib/users,$(B)/$(d)/%.o): private CFLAGS_ALL += $(PIC)
 

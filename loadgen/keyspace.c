@@ -18,7 +18,7 @@
 #include "raftctl/lib/base/shell_quote.h"
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/client/settings.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 
 /* The --timeout of a load can be shorter than an election. */
 #define CALL_MS_MIN 5000u

@@ -12,7 +12,7 @@
 
 #include "raftctl/lib/program/key_reader.h"
 #include "raftctl/lib/program/progress_meter.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 #include "raftd/fsm/kv/store/level.h"
 #include "raftsnap/base/errors.h"

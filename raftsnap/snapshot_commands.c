@@ -13,7 +13,7 @@
 
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/program/progress_meter.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
 #include "raftsnap/io/backup_groups.h"

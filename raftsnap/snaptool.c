@@ -17,7 +17,7 @@
 #include "raftctl/lib/program/options.h"
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftctl/lib/program/version.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
 #include "raftsnap/bucket/s3_upload.h"

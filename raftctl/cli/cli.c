@@ -26,7 +26,7 @@
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftctl/lib/program/version.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 
 #define TIMEOUT_MS_DEFAULT 5000
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 
 /* After a longer pause, the server may be gone without a notice. */
 #define IDLE_NS_MAX UINT64_C(10000000000)

@@ -19,8 +19,8 @@
 #include "raftctl/command/cert/cert_holder.h"
 #include "raftctl/command/members/placement.h"
 #include "raftctl/command/topics/list_topics.h"
+#include "raftctl/lib/records/job_keys.h"
 #include "raftctl/lib/users/auth_table.h"
-#include "raftctl/lib/wire/job_keys.h"
 
 #define COMPLETE_MS 400
 

@@ -226,8 +226,8 @@ struct fsm_copy_ops {
 
 /*
  * Class of senders that may submit a command.  The class depends on how the
- * command changes the cluster's internal records (raftctl/lib/wire/registry.h).
- * Higher enum values are more restrictive.
+ * command changes the cluster's internal records
+ * (raftctl/lib/records/registry.h).  Higher enum values are more restrictive.
  */
 enum fsm_writer {
 	/* any client: the command changes none of these records, or changes

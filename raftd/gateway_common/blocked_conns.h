@@ -1,7 +1,7 @@
 /*
  * blocked_conns.h - shut out the clients that an administrator has blocked.
  *
- * raftd sends the list, see raftctl/lib/wire/blocks.h.  If block_check() has
+ * raftd sends the list, see raftctl/lib/records/blocks.h.  If block_check() has
  * marked a connection, its output is written only once per step.  The service
  * refuses or delays its requests in the way of its protocol.
  */

@@ -32,7 +32,7 @@
 #include <sys/queue.h>
 
 #include "raftctl/lib/base/user_counts.h"
-#include "raftctl/lib/wire/blocks.h"
+#include "raftctl/lib/records/blocks.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftd/gateway_common/process_env.h"
 #include "raftd/gateway_common/timer.h"

@@ -28,8 +28,8 @@
 #include <stdint.h>
 
 #include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/records/replica_set.h"
 #include "raftctl/lib/wire/frame.h"
-#include "raftctl/lib/wire/replica_set.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/host/base/blob.h"
 #include "raftd/host/base/host_options.h"

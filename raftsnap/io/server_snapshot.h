@@ -8,8 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/mp.h"
-#include "raftctl/lib/wire/registry.h"
 
 struct download;
 

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftsnap/base/option_values.h"
 #include "raftsnap/state/state.h"
 #include "raftwal/snapshot/snapshot.h"

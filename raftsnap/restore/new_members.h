@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftsnap/base/option_values.h"
 
 struct new_member {

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftd/fsm/fsm.h"
 #include "raftsnap/base/option_values.h"
 #include "raftsnap/restore/new_members.h"

@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftsnap/restore/create_directories.h"
 #include "raftsnap/state/stream_backup.h"
 

@@ -16,7 +16,7 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/progress_meter.h"
-#include "raftctl/lib/wire/revision_schedule.h"
+#include "raftctl/lib/records/revision_schedule.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
 #include "raftsnap/io/backup_writer.h"

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftd/fsm/stream/stream.h"
 #include "raftd/fsm/stream/streammethods.h"
 #include "raftsnap/state/image.h"

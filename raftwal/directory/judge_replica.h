@@ -11,7 +11,7 @@
 #ifndef RAFTWAL_DIRECTORY_JUDGE_REPLICA_H
 #define RAFTWAL_DIRECTORY_JUDGE_REPLICA_H
 
-#include "raftctl/lib/wire/replica_set.h"
+#include "raftctl/lib/records/replica_set.h"
 #include "raftwal/directory/identity.h"
 
 /* ---- the record about a peer --------------------------------------------- */

@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftwal/file/disk.h"
 
 /* Return false if there is no readable note. */

@@ -30,9 +30,9 @@
 #include <string.h>
 
 #include "raftctl/lib/base/compare.h"
+#include "raftctl/lib/records/replica_set.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/old_levels.h"
-#include "raftctl/lib/wire/replica_set.h"
 
 #include "raftwal/archive/archive_owner.h"
 #include "raftwal/archive/archive_view.h"

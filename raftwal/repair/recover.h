@@ -16,7 +16,7 @@
 #include <stdint.h>
 
 #include "raftctl/lib/base/errtext.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftwal/directory/identity.h"
 #include "raftwal/file/disk.h"
 #include "raftwal/log/wal.h"

@@ -20,8 +20,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/mp.h"
-#include "raftctl/lib/wire/registry.h"
 #include "raftwal/snapshot/snapshot.h"
 
 #define BACKUP_BLOCK_LEN 512u

@@ -18,8 +18,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/mp.h"
-#include "raftctl/lib/wire/registry.h"
 
 #include "raftctl/lib/base/time_units.h"
 #include "raftd/fsm/kv/kv.h"

@@ -15,7 +15,7 @@
 #include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/program/progress_meter.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftwal/tool/waltool.h"
 
 static const char *

@@ -18,7 +18,7 @@
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftctl/lib/program/replica_dirs.h"
 #include "raftctl/lib/program/version.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/directory/identity.h"
 #include "raftwal/file/owner.h"

@@ -13,8 +13,8 @@
 #include <assert.h>
 #include <errno.h>
 
+#include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/frame.h"
-#include "raftctl/lib/wire/registry.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/server/rules/access.h"
 #include "tests/unit/keys/kvhelp.h"

@@ -14,8 +14,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/guard.h"
-#include "raftctl/lib/wire/registry.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/http/exchange.h"

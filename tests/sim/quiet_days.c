@@ -6,8 +6,8 @@
 #include <inttypes.h>
 #include <stdarg.h>
 
+#include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/frame.h"
-#include "raftctl/lib/wire/registry.h"
 #include "raftd/host/base/base.h"
 #include "raftd/host/records/erase_records.h"
 #include "raftd/host/replicate/replicate.h"

@@ -13,7 +13,7 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/client/client.h"
-#include "raftctl/lib/wire/topic_keys.h"
+#include "raftctl/lib/records/topic_keys.h"
 
 /* Wait for a topic's min.compaction.lag.ms only if it is this short. */
 #define LAG_MS_MAX 30000

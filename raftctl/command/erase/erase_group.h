@@ -6,7 +6,7 @@
 #define RAFTCTL_COMMAND_ERASE_ERASE_GROUP_H
 
 #include "raftctl/cli/cli.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 
 #define ERASE_POLL_MS 200
 

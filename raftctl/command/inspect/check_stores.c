@@ -11,8 +11,8 @@
 #include "raftctl/command/topics/find_topic.h"
 #include "raftctl/lib/base/format_units.h"
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/records/revision_schedule.h"
 #include "raftctl/lib/wire/fixed_tables.h"
-#include "raftctl/lib/wire/revision_schedule.h"
 
 #define MB 1e6
 #define SEE_RULE "see \"Size the machines\" in raftkit-setup(7)"

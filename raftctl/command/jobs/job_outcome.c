@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "raftctl/command/jobs/kept_result.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 
 /*
  * An append issues IDs of the form NUMBER-POSITION.  The number is the revision

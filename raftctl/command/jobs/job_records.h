@@ -9,7 +9,7 @@
 
 #include "raftctl/cli/many_calls.h"
 #include "raftctl/command/keys/list_pages.h"
-#include "raftctl/lib/wire/job_keys.h"
+#include "raftctl/lib/records/job_keys.h"
 
 /*
  * The reads of a procedure that runs again after each response.  Many such

@@ -16,7 +16,7 @@
 #define RAFTCTL_COMMAND_JOBS_JOB_SLOT_H
 
 #include "raftctl/lib/client/client.h"
-#include "raftctl/lib/wire/job_keys.h"
+#include "raftctl/lib/records/job_keys.h"
 
 #define SLOT_INTERRUPTED (-1) /* as a status: the attempt does not count */
 #define SLOT_STATUSES 256

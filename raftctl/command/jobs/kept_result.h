@@ -10,7 +10,7 @@
 
 #include <stdio.h>
 
-#include "raftctl/lib/wire/job_keys.h"
+#include "raftctl/lib/records/job_keys.h"
 
 static inline void
 kept_result_put_key(struct mp_buf *b, struct job_name name)

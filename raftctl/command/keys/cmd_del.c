@@ -12,7 +12,7 @@
 #include "raftctl/command/keys/write_in_parts.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/program/progress_meter.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 
 /* largest number of keys that a server accepts in a delete request */
 #define DELETE_KEYS_MAX 1000

@@ -15,7 +15,7 @@
 #include "raftctl/command/keys/list_pages.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/program/progress_meter.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 
 const struct program_option cmd_export_options[] = {
     {"rev", 0, "REV", "export the keys as of this revision"},

@@ -18,8 +18,8 @@
 #include "raftctl/command/keys/prune_keys.h"
 #include "raftctl/lib/program/key_reader.h"
 #include "raftctl/lib/program/progress_meter.h"
-#include "raftctl/lib/wire/job_keys.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/job_keys.h"
+#include "raftctl/lib/records/registry.h"
 
 const struct program_option cmd_import_options[] = {
     {"prune", 0, "PREFIX", "delete the keys with PREFIX that the input lacks"},

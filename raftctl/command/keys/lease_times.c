@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "raftctl/cli/many_calls.h"
-#include "raftctl/lib/wire/job_keys.h"
+#include "raftctl/lib/records/job_keys.h"
 
 /* attempts if other clients keep moving the key to a new lease */
 #define TRIES_MAX 10

@@ -9,7 +9,7 @@
 
 #include "raftctl/command/keys/write_in_parts.h"
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 
 #define GROWN_MAX 4000 /* the servers' limit with keys_only */
 

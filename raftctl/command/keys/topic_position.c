@@ -13,7 +13,7 @@
 #include <sys/param.h>
 
 #include "raftctl/command/keys/position_file.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 
 #define KEY_LEN_MAX (WIRE_KEY_LEN_MAX + ENTRY_ID_LEN)
 /* Only a restore or a recovery leads here, see revision_schedule.h. */

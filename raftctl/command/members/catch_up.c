@@ -8,7 +8,7 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/progress_meter.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 
 /* Loading a snapshot shows no progress.  Assume at least this speed. */
 #define LOAD_BYTES_PER_MS 1000

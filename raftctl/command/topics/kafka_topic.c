@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "raftctl/command/members/placement.h"
-#include "raftctl/lib/wire/partition_record.h"
+#include "raftctl/lib/records/partition_record.h"
 
 #define READ_MS 2000 /* timeout for a server that does not respond */
 

@@ -10,7 +10,7 @@
 #define RAFTCTL_COMMAND_TOPICS_KAFKA_TOPIC_H
 
 #include "raftctl/cli/cli.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 
 /*
  * Check whether -g selects the wrong stream group for the partition.  If so,

@@ -6,7 +6,7 @@
 #include "raftctl/command/keys/topic_position.h"
 #include "raftctl/command/topics/replicated_program.h"
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/wire/job_keys.h"
+#include "raftctl/lib/records/job_keys.h"
 
 #define ID_DASH_AT 16
 

@@ -9,7 +9,7 @@
 
 #include "raftctl/command/keys/watch_changes.h"
 #include "raftctl/lib/kafka/topic_calls.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 
 #define REFRESH_MS 2000 /* timeout for a server that does not respond */
 #define LINKS (1 + PARTITION_GROUPS_MAX)

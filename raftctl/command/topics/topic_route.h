@@ -13,7 +13,7 @@
 #define RAFTCTL_COMMAND_TOPICS_TOPIC_ROUTE_H
 
 #include "raftctl/cli/cli.h"
-#include "raftctl/lib/wire/partition_record.h"
+#include "raftctl/lib/records/partition_record.h"
 
 struct route_link {
 	uint32_t group; /* 0: unused */

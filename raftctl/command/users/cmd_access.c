@@ -12,7 +12,7 @@
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/base/units.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 
 #define OPERANDS_MAX 3 /* after the verb */
 

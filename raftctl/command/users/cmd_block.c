@@ -11,7 +11,7 @@
 #include "raftctl/lib/base/json_member.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/base/units.h"
-#include "raftctl/lib/wire/blocks.h"
+#include "raftctl/lib/records/blocks.h"
 #include "raftctl/lib/wire/user_load.h"
 
 enum { OPTION_LIST, OPTION_LIFT };

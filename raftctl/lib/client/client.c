@@ -15,7 +15,7 @@
 #include "raftctl/lib/client/discover.h"
 #include "raftctl/lib/client/settings.h"
 #include "raftctl/lib/client/tls_environment.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 
 #define LOOKUP_MS_DEFAULT 2000
 #define CONNECT_MS_DEFAULT 1000

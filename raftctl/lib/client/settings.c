@@ -12,7 +12,7 @@
 #include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/client/endpoint.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 
 #define FILE_LEN_MAX 65536
 #define CLUSTER_ID_LEN 32

@@ -27,9 +27,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "raftctl/lib/records/partition_record.h"
+#include "raftctl/lib/records/topic_keys.h"
 #include "raftctl/lib/wire/mp.h"
-#include "raftctl/lib/wire/partition_record.h"
-#include "raftctl/lib/wire/topic_keys.h"
 
 #define OWN_KEYS_GENERATION OWN_KEYS_PREFIX "generation"
 #define OWN_KEYS_LEADER OWN_KEYS_PREFIX "leader/"

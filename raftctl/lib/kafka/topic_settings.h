@@ -40,7 +40,7 @@
 #define RAFTCTL_LIB_KAFKA_TOPIC_SETTINGS_H
 
 #include "raftctl/lib/kafka/known_settings.h"
-#include "raftctl/lib/wire/partition_record.h"
+#include "raftctl/lib/records/partition_record.h"
 
 #define SETTINGS_BATCH_LEN_USUAL 1048588 /* default of max.message.bytes */
 

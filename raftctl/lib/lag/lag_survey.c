@@ -6,7 +6,7 @@
 #include <sys/param.h>
 
 #include "raftctl/lib/base/array.h"
-#include "raftctl/lib/wire/topic_keys.h"
+#include "raftctl/lib/records/topic_keys.h"
 
 constexpr size_t NAME_LEN_MAX = 255;
 /* A call takes well under a millisecond, and fits any value-max. */

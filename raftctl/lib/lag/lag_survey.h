@@ -18,7 +18,7 @@
 #define RAFTCTL_LIB_LAG_LAG_SURVEY_H
 
 #include "raftctl/lib/lag/reader_lag.h"
-#include "raftctl/lib/wire/partition_record.h"
+#include "raftctl/lib/records/partition_record.h"
 
 struct lag_call {
 	const char *method; /* a read */

@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-#include "raftctl/lib/wire/partition_record.h"
+#include "raftctl/lib/records/partition_record.h"
 
 constexpr uint32_t SERIES_FIELDS = 9;
 

@@ -8,7 +8,7 @@
 #ifndef RAFTCTL_LIB_PLACEMENT_MOVE_STEPS_H
 #define RAFTCTL_LIB_PLACEMENT_MOVE_STEPS_H
 
-#include "raftctl/lib/wire/replica_set.h"
+#include "raftctl/lib/records/replica_set.h"
 
 /* A member of a configuration that is committed and not joint. */
 struct move_member {

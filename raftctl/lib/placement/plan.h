@@ -9,7 +9,7 @@
 #ifndef RAFTCTL_LIB_PLACEMENT_PLAN_H
 #define RAFTCTL_LIB_PLACEMENT_PLAN_H
 
-#include "raftctl/lib/wire/replica_set.h"
+#include "raftctl/lib/records/replica_set.h"
 
 #define PLAN_NOWHERE (-1)  /* not, or no longer, a server of the cluster */
 #define PLAN_REPLICAS 3	   /* default number of replicas */

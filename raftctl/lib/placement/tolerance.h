@@ -18,7 +18,7 @@
 #ifndef RAFTCTL_LIB_PLACEMENT_TOLERANCE_H
 #define RAFTCTL_LIB_PLACEMENT_TOLERANCE_H
 
-#include "raftctl/lib/wire/replica_set.h"
+#include "raftctl/lib/records/replica_set.h"
 
 /* The halves of a configuration.  Only a joint one has old voters. */
 #define TOLERANCE_NEW 1

@@ -9,8 +9,8 @@
 
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/program/json_input.h"
-#include "raftctl/lib/wire/job_keys.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/job_keys.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/wire.h"
 
 /*

@@ -2,7 +2,7 @@
  * replica_dirs.h - list the replicas in the data directory of a server.
  *
  * `raftctl recover plan` and `raftwal recover` must see the same replicas.
- * raftctl/lib/wire/registry.h describes the file that names a replica.
+ * raftctl/lib/records/registry.h describes the file that names a replica.
  */
 #ifndef RAFTCTL_LIB_PROGRAM_REPLICA_DIRS_H
 #define RAFTCTL_LIB_PROGRAM_REPLICA_DIRS_H
@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #include "raftctl/lib/base/errtext.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 
 struct replica_dir {
 	uint32_t group;

@@ -23,9 +23,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/records/job_keys.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/feature_level.h"
-#include "raftctl/lib/wire/job_keys.h"
-#include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/kv/store/range.h"
 
 #define REV_DIGITS 16
@@ -60,7 +60,7 @@ static_assert(FOLLOWED_MAX < FSM_NUMBER_MAX, "JSON can represent the numbers");
 /* Leave half of all revisions unused even if the clock is wrong. */
 #define TIME_MAX_MS (FSM_NUMBER_MAX / 2 / US_A_MS)
 
-/* The topics of a job queue, see raftctl/lib/wire/job_keys.h. */
+/* The topics of a job queue, see raftctl/lib/records/job_keys.h. */
 #define JOBS "jobs/"
 #define JOBS_OPEN "/open"
 #define JOBS_FAILED "/failed"

@@ -2,7 +2,7 @@
  * job_methods.h - the methods that hand out the jobs of a queue and end them.
  *
  * The first parameter is the prefix of the queue's keys, which
- * raftctl/lib/wire/job_keys.h describes.  raftrpc(5) has the options and
+ * raftctl/lib/records/job_keys.h describes.  raftrpc(5) has the options and
  * results.
  *
  * Each command can be repeated: a claim that has a job gets the same job again,
@@ -12,7 +12,7 @@
 #ifndef RAFTD_FSM_KV_JOB_METHODS_H
 #define RAFTD_FSM_KV_JOB_METHODS_H
 
-#include "raftctl/lib/wire/job_keys.h"
+#include "raftctl/lib/records/job_keys.h"
 #include "raftd/fsm/kv/kvargs.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 

@@ -9,7 +9,7 @@
 
 #include <errno.h>
 
-#include "raftctl/lib/wire/job_keys.h"
+#include "raftctl/lib/records/job_keys.h"
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/kv/store/kvform.h"
 

@@ -12,9 +12,9 @@
 #include <errno.h>
 #include <string.h>
 
+#include "raftctl/lib/records/registry.h"
+#include "raftctl/lib/records/topic_keys.h"
 #include "raftctl/lib/wire/fixed_tables.h"
-#include "raftctl/lib/wire/registry.h"
-#include "raftctl/lib/wire/topic_keys.h"
 #include "raftd/fsm/kv/alarm.h"
 #include "raftd/fsm/kv/blocks/access_method.h"
 #include "raftd/fsm/kv/blocks/block_methods.h"

@@ -10,7 +10,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "raftctl/lib/wire/job_keys.h"
+#include "raftctl/lib/records/job_keys.h"
 #include "raftd/fsm/fsm.h"
 #include "raftd/fsm/kv/kv.h"
 #include "raftd/fsm/kv/store/lock.h"

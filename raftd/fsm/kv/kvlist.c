@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftd/fsm/kv/store/long_queries.h"
 
 void

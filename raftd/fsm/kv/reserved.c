@@ -5,10 +5,10 @@
 
 #include <string.h>
 
-#include "raftctl/lib/wire/partition_record.h"
-#include "raftctl/lib/wire/registry.h"
-#include "raftctl/lib/wire/replica_set.h"
-#include "raftctl/lib/wire/topic_keys.h"
+#include "raftctl/lib/records/partition_record.h"
+#include "raftctl/lib/records/registry.h"
+#include "raftctl/lib/records/replica_set.h"
+#include "raftctl/lib/records/topic_keys.h"
 #include "raftd/fsm/kv/store/tree.h"
 
 #define TOPIC_LEN_MAX 255 /* as in a stream group */

@@ -1,10 +1,10 @@
 /*
  * reserved.h - commands that change the cluster's own records.
  *
- * The registry of groups (raftctl/lib/wire/registry.h) and the topics of Kafka
- * (raftd/kafka/cluster/own_keys.h) are stored in the first group, under keys
- * that begin with "raftkit/".  If one of these keys is lost, its group or topic
- * can no longer be reached.
+ * The registry of groups (raftctl/lib/records/registry.h) and the topics of
+ * Kafka (raftd/kafka/cluster/own_keys.h) are stored in the first group, under
+ * keys that begin with "raftkit/".  If one of these keys is lost, its group or
+ * topic can no longer be reached.
  *
  * Therefore each server checks requests when they arrive.  The check reads only
  * the report of a request.  This means that the check also works if a server

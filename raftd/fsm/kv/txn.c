@@ -6,7 +6,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftd/fsm/kv/entry_ids.h"
 #include "raftd/fsm/kv/kvlist.h"
 #include "raftd/fsm/kv/lock_methods.h"

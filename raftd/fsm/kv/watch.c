@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftd/fsm/kv/kvargs.h"
 #include "raftd/fsm/kv/kvlist.h"
 #include "raftd/fsm/kv/store/long_queries.h"

@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/auth/auth_guard.h"
 #include "raftd/gateway/gateway.h"

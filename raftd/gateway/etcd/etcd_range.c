@@ -26,7 +26,7 @@
 #include <string.h>
 
 #include "raftctl/lib/client/client.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftd/gateway/etcd/etcd_kv.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/deadline.h"

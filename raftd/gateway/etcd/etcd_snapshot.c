@@ -16,7 +16,7 @@
 #include <string.h>
 
 #include "raftctl/lib/client/client.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftd/gateway/etcd/bbolt_file.h"
 #include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/gateway.h"

@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/guard.h"
-#include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/args.h"
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/disk/store_limit.h"

@@ -1,7 +1,7 @@
 /*
  * placement.h - give each group the replicas that group 1 wants for it.
  *
- * Group 1 has a record for each group (raftctl/lib/wire/replica_set.h).  Its
+ * Group 1 has a record for each group (raftctl/lib/records/replica_set.h).  Its
  * leader decides which move begins next.  On each server, group 1 passes the
  * records on to the other groups, as notices.  The leader of such a group
  * carries the first move out, and reports its members through group 1 of its

@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-#include "raftctl/lib/wire/job_keys.h"
+#include "raftctl/lib/records/job_keys.h"
 #include "raftd/host/base/base.h"
 #include "raftd/host/report/metrics_text.h"
 

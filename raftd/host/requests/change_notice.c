@@ -4,7 +4,7 @@
  */
 #include "raftd/host/requests/change_notice.h"
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftd/host/requests/reply.h"
 #include "raftd/host/requests/requests.h"
 #include "raftd/host/requests/watcher.h"

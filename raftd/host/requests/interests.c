@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/wire.h"
 
 TAILQ_HEAD(interested_list, interested);

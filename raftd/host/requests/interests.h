@@ -53,7 +53,7 @@ void interests_set_paused(struct interested *, bool is_paused);
 
 /*
  * Return true if the subscriber is interested in the key.  A prefix does not
- * match the cluster's own records (raftctl/lib/wire/registry.h), unless the
+ * match the cluster's own records (raftctl/lib/records/registry.h), unless the
  * prefix itself begins with REGISTRY_OURS.
  */
 bool interests_match(const struct interested *, struct mp_span key);

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "raftctl/lib/client/client.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/protocol/kafka_types.h"

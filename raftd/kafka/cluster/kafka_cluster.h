@@ -37,7 +37,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raftctl/lib/wire/replica_set.h"
+#include "raftctl/lib/records/replica_set.h"
 #include "raftd/kafka/cluster/own_calls.h"
 
 #define CLUSTER_POLL_MS 100

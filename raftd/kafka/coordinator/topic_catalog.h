@@ -16,8 +16,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "raftctl/lib/records/partition_record.h"
 #include "raftctl/lib/wire/mp.h"
-#include "raftctl/lib/wire/partition_record.h"
 #include "raftd/kafka/cluster/own_calls.h"
 
 struct catalog_entry {

@@ -4,8 +4,8 @@
  */
 #include "raftd/kafka/login/users.h"
 
+#include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/guard.h"
-#include "raftctl/lib/wire/registry.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/upstream.h"
 #include "raftd/kafka/cluster/kafka_request.h"

@@ -34,7 +34,7 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#include "raftctl/lib/wire/partition_record.h"
+#include "raftctl/lib/records/partition_record.h"
 #include "raftd/kafka/cluster/own_calls.h"
 #include "raftd/kafka/protocol/kafka_errors.h"
 

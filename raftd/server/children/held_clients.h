@@ -16,7 +16,7 @@
 #ifndef RAFTD_SERVER_CHILDREN_HELD_CLIENTS_H
 #define RAFTD_SERVER_CHILDREN_HELD_CLIENTS_H
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftd/host/host.h"
 
 /* sender of the reads; no connection has this ID */

@@ -5,7 +5,7 @@
 #ifndef RAFTD_SERVER_CHILDREN_LOCAL_REGISTRY_H
 #define RAFTD_SERVER_CHILDREN_LOCAL_REGISTRY_H
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftd/host/host.h"
 
 typedef void local_registry_cb(const struct registry_group *, void *ctx);

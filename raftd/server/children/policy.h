@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raftctl/lib/wire/blocks.h"
+#include "raftctl/lib/records/blocks.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftd/server/children/root_users.h"
 

@@ -8,7 +8,7 @@
 #ifndef RAFTD_SERVER_CHILDREN_REPLICA_FILES_H
 #define RAFTD_SERVER_CHILDREN_REPLICA_FILES_H
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftd/host/host.h"
 #include "raftd/server/conf/conf.h"
 

@@ -5,8 +5,8 @@
 
 #include <string.h>
 
+#include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/users/auth_table.h"
-#include "raftctl/lib/wire/registry.h"
 #include "raftd/host/stored_rules.h"
 
 static bool

@@ -3,9 +3,9 @@
  * first.
  *
  * The first process serves group 1 and listens on all addresses.  The store of
- * group 1 contains the registry of groups (raftctl/lib/wire/registry.h).  For
- * every other group with a replica on this server, the first process starts a
- * separate raftd process, which uses the directory DIR/groups/ID
+ * group 1 contains the registry of groups (raftctl/lib/records/registry.h).
+ * For every other group with a replica on this server, the first process starts
+ * a separate raftd process, which uses the directory DIR/groups/ID
  * (group_process.h).  The first process passes new connections for a group to
  * the process of that group (fdpass.h).  Clients first wait until group 1 has
  * confirmed that their group still exists (held_clients.h).

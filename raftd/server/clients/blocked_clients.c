@@ -7,7 +7,7 @@
 #include <sys/param.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/wire/blocks.h"
+#include "raftctl/lib/records/blocks.h"
 #include "raftd/server/clients/accept.h"
 
 static bool

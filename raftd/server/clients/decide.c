@@ -10,9 +10,9 @@
  */
 #include "raftd/server/clients/decide.h"
 
+#include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/users/auth_table.h"
 #include "raftctl/lib/wire/guard.h"
-#include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/args.h"
 #include "raftd/server/rules/rule_set.h"
 

@@ -39,8 +39,8 @@
 #include <stdint.h>
 
 #include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/records/blocks.h"
 #include "raftctl/lib/tls/tls.h"
-#include "raftctl/lib/wire/blocks.h"
 #include "raftd/host/host.h"
 #include "raftd/server/os/net.h"
 #include "raftd/server/rules/rule_set.h"

@@ -10,7 +10,7 @@
 #ifndef RAFTD_SERVER_MONITOR_GROUP_HEALTH_H
 #define RAFTD_SERVER_MONITOR_GROUP_HEALTH_H
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftd/host/report/health.h"
 
 /* The data of FDPASS_HEALTH. */

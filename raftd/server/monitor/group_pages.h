@@ -15,8 +15,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/mp.h"
-#include "raftctl/lib/wire/registry.h"
 
 #define GROUP_PAGES_AT_ONCE 8
 #define GROUP_PAGES_TIME_MS 4000 /* less than HTTP_TIME_MS */

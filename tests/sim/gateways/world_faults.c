@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "tests/sim/gateways/processes.h"
 #include "tests/sim/gateways/tasks.h"
 #include "tests/sim/sim_faults.h"

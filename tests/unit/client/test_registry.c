@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "tests/common/suite.h"
 
 static struct mp_span

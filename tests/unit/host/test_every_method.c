@@ -5,7 +5,7 @@
  * The test builds its requests from the column `params` of each row, so that it
  * also covers a new method.
  */
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftd/fsm/kv/kv.h"
 #include "raftd/fsm/stream/stream.h"
 #include "tests/common/suite.h"

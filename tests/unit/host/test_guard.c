@@ -1,8 +1,8 @@
 /*
  * test_guard.c - rights are checked where a request takes effect.
  */
+#include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/guard.h"
-#include "raftctl/lib/wire/registry.h"
 #include "tests/common/suite.h"
 #include "tests/unit/host/requesthelp.h"
 

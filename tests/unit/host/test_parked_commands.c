@@ -1,7 +1,7 @@
 /*
  * test_parked_commands.c - job.take waits outside the log until it has a job.
  */
-#include "raftctl/lib/wire/job_keys.h"
+#include "raftctl/lib/records/job_keys.h"
 #include "tests/common/suite.h"
 #include "tests/unit/host/requesthelp.h"
 

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "raftctl/lib/wire/partition_record.h"
+#include "raftctl/lib/records/partition_record.h"
 #include "tests/common/suite.h"
 
 static int

@@ -5,9 +5,9 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "raftctl/lib/wire/blocks.h"
+#include "raftctl/lib/records/blocks.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/old_levels.h"
-#include "raftctl/lib/wire/registry.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvhelp.h"
 #include "tests/unit/keys/kvtext.h"

@@ -8,8 +8,8 @@
 #include <errno.h>
 #include <malloc.h>
 
+#include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/old_levels.h"
-#include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/kv/store/alarm_record.h"
 #include "raftd/fsm/kv/store/level.h"
 #include "raftd/fsm/kv/store/restored_cluster.h"

@@ -4,7 +4,7 @@
  */
 #include <stdarg.h>
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvhelp.h"
 #include "tests/unit/keys/kvtext.h"

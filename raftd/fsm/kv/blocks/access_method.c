@@ -3,7 +3,7 @@
  */
 #include "raftd/fsm/kv/blocks/access_method.h"
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 
 #define KEY mp_span(REGISTRY_ACCESS, sizeof(REGISTRY_ACCESS) - 1)

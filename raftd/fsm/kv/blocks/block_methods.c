@@ -6,8 +6,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "raftctl/lib/wire/blocks.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/blocks.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 #include "raftd/fsm/write_result.h"
 

@@ -1,8 +1,8 @@
 /*
  * block_methods.h - change the list of blocked clients, and end their blocks.
  *
- * raftctl/lib/wire/blocks.h describes the list.  It is an internal record, so
- * snapshots and the digest include it.  It needs neither a lease nor room in
+ * raftctl/lib/records/blocks.h describes the list.  It is an internal record,
+ * so snapshots and the digest include it.  It needs neither a lease nor room in
  * the store, because the client that must be blocked may have used up both.
  */
 #ifndef RAFTD_FSM_KV_BLOCKS_BLOCK_METHODS_H

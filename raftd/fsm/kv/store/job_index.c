@@ -6,7 +6,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "raftctl/lib/wire/job_keys.h"
+#include "raftctl/lib/records/job_keys.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 
 /* The spans point into the `taken` record. */

@@ -1,9 +1,9 @@
 /*
  * job_index.h - find the next job of a queue without scanning its keys.
  *
- * The index is derived from the keys (raftctl/lib/wire/job_keys.h), and is not
- * part of the saved state.  The store reports each change of a record, so the
- * index is right no matter which method has changed the key.
+ * The index is derived from the keys (raftctl/lib/records/job_keys.h), and is
+ * not part of the saved state.  The store reports each change of a record, so
+ * the index is right no matter which method has changed the key.
  *
  * Invariant (job_index_check): each `open` record is counted in the state that
  * its `taken` record determines, and is listed as the table below says.

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/wire/blocks.h"
+#include "raftctl/lib/records/blocks.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/old_levels.h"
-#include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/kv/store/alarm_record.h"
 #include "raftd/fsm/kv/store/level.h"

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/wire/job_keys.h"
+#include "raftctl/lib/records/job_keys.h"
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 
 /*
  * If a count would scan more than RECOUNT_EACH changes,

@@ -20,7 +20,7 @@
  */
 #include "raftd/fsm/kv/store/restored_cluster.h"
 
-#include "raftctl/lib/wire/revision_schedule.h"
+#include "raftctl/lib/records/revision_schedule.h"
 #include "raftd/fsm/kv/store/level.h"
 
 #define US_A_MS 1000

@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftd/fsm/kv/kv.h"
 
 /* Kinds of the rows [kind, name, key, end, number] of REGISTRY_AUTH. */

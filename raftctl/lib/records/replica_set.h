@@ -14,10 +14,10 @@
  *
  * The value is a MessagePack map, see replica_set.c.
  */
-#ifndef RAFTCTL_LIB_WIRE_REPLICA_SET_H
-#define RAFTCTL_LIB_WIRE_REPLICA_SET_H
+#ifndef RAFTCTL_LIB_RECORDS_REPLICA_SET_H
+#define RAFTCTL_LIB_RECORDS_REPLICA_SET_H
 
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/wire.h"
 
 #define REPLICA_MOVES_MAX 16

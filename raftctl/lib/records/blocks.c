@@ -1,7 +1,7 @@
 /*
  * blocks.c - the list of clients that an administrator has shut out.
  */
-#include "raftctl/lib/wire/blocks.h"
+#include "raftctl/lib/records/blocks.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

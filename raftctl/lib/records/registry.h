@@ -33,8 +33,8 @@
  * the files of a removed group.  The file "group" in a group's directory has
  * its name, BORN, the member ID, and any former revision.
  */
-#ifndef RAFTCTL_LIB_WIRE_REGISTRY_H
-#define RAFTCTL_LIB_WIRE_REGISTRY_H
+#ifndef RAFTCTL_LIB_RECORDS_REGISTRY_H
+#define RAFTCTL_LIB_RECORDS_REGISTRY_H
 
 #include <stdbool.h>
 #include <stddef.h>

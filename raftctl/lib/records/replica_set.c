@@ -10,7 +10,7 @@
  * lasting error, deletes a move at its end, and then tries to hand over to the
  * server `lead`.
  */
-#include "raftctl/lib/wire/replica_set.h"
+#include "raftctl/lib/records/replica_set.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -4,8 +4,8 @@
  * The schedule depends only on the time, in ms since 1970.  A restore assumes
  * that the old cluster has not overtaken it, see raftkit-backup(7).
  */
-#ifndef RAFTCTL_LIB_WIRE_REVISION_SCHEDULE_H
-#define RAFTCTL_LIB_WIRE_REVISION_SCHEDULE_H
+#ifndef RAFTCTL_LIB_RECORDS_REVISION_SCHEDULE_H
+#define RAFTCTL_LIB_RECORDS_REVISION_SCHEDULE_H
 
 #include <stdbool.h>
 #include <stdint.h>

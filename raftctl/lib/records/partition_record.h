@@ -21,8 +21,8 @@
  *
  * These functions parse and format records; they make no calls to raftd.
  */
-#ifndef RAFTCTL_LIB_WIRE_PARTITION_RECORD_H
-#define RAFTCTL_LIB_WIRE_PARTITION_RECORD_H
+#ifndef RAFTCTL_LIB_RECORDS_PARTITION_RECORD_H
+#define RAFTCTL_LIB_RECORDS_PARTITION_RECORD_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /*
  * partition_record.c - the location of a topic's partitions, as a record.
  */
-#include "raftctl/lib/wire/partition_record.h"
+#include "raftctl/lib/records/partition_record.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 /*
  * registry.c - the records that list the groups of a cluster.
  */
-#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/records/registry.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -1,7 +1,7 @@
 /*
  * job_keys.c - the keys in which a queue stores its jobs.
  */
-#include "raftctl/lib/wire/job_keys.h"
+#include "raftctl/lib/records/job_keys.h"
 
 #include <assert.h>
 

@@ -4,13 +4,13 @@
  * A server needs the topic of such a key to check a client's rights.
  * raftctl/lib/kafka/kafka_keys.h describes the keys, and writes them.
  */
-#ifndef RAFTCTL_LIB_WIRE_TOPIC_KEYS_H
-#define RAFTCTL_LIB_WIRE_TOPIC_KEYS_H
+#ifndef RAFTCTL_LIB_RECORDS_TOPIC_KEYS_H
+#define RAFTCTL_LIB_RECORDS_TOPIC_KEYS_H
 
 #include <stdbool.h>
 
+#include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/mp.h"
-#include "raftctl/lib/wire/registry.h"
 
 #define OWN_KEYS_PREFIX REGISTRY_OURS "kafka/"
 #define OWN_KEYS_REMOVED OWN_KEYS_PREFIX "removed/"

@@ -17,8 +17,8 @@
  * NOTE: the state machine calls these functions, so their results must never
  * change without a new feature level.
  */
-#ifndef RAFTCTL_LIB_WIRE_JOB_KEYS_H
-#define RAFTCTL_LIB_WIRE_JOB_KEYS_H
+#ifndef RAFTCTL_LIB_RECORDS_JOB_KEYS_H
+#define RAFTCTL_LIB_RECORDS_JOB_KEYS_H
 
 #include "raftctl/lib/wire/mp.h"
 

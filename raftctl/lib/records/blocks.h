@@ -11,8 +11,8 @@
  * raftd and the gateways follow block_check() for each connection, and differ
  * only in how they delay and refuse a request.
  */
-#ifndef RAFTCTL_LIB_WIRE_BLOCKS_H
-#define RAFTCTL_LIB_WIRE_BLOCKS_H
+#ifndef RAFTCTL_LIB_RECORDS_BLOCKS_H
+#define RAFTCTL_LIB_RECORDS_BLOCKS_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /*
  * topic_keys.c - recognize the reserved keys that belong to a topic.
  */
-#include "raftctl/lib/wire/topic_keys.h"
+#include "raftctl/lib/records/topic_keys.h"
 
 #include <stdint.h>
 #include <string.h>
