@@ -291,7 +291,7 @@ $(foreach d,$(SHARED) $(PUBLIC) raftctl/lib/users,$(B)/$(d)/%.o): private CFLAGS
 
 LIBS_tls = -levent_core -lssl -lcrypto
 $(B)/$(TLS): $(call obj_of,$(TLS_SOURCES) raftctl/lib/base/thread.c \
-    raftctl/lib/base/event_loop.c raftctl/lib/base/fair_queue.c)
+    raftctl/lib/base/event_loop.c raftctl/lib/base/shares/fair_queue.c)
 	@mkdir -p $(@D)
 	$(call say,link $@)
 	$(LINK) -shared $(LIBS_tls)
@@ -322,7 +322,7 @@ $(POLL_USERS): $(B)/$(PUBLIC)/poll_loop.o
 $(B)/$(PUBLIC)/poll_loop.o: private CFLAGS_ALL += -fno-strict-aliasing
 
 $(B)/$(UNPACK): raftctl/lib/unpack/unpack.c raftctl/lib/wire/mp.c $(B)/flags \
-    $(wildcard raftctl/lib/base/*.h raftctl/lib/wire/*.h raftctl/lib/unpack/*.h)
+    $(wildcard $(addprefix raftctl/lib/,base/*.h base/*/*.h wire/*.h unpack/*.h))
 	@mkdir -p $(@D)
 	$(call say,link $@)
 	$(Q)$(CC) $(CPPFLAGS_ALL) $(filter-out -MMD -MP,$(CFLAGS_ALL)) -fPIC \

@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "faults/fault.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/program/program_files.h"
 
 #define SHIM "faults-clock.so"

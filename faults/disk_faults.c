@@ -21,8 +21,8 @@
 #include "faults/fault.h"
 #include "faults/spawn.h"
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/text_file.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/text_file.h"
+#include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/program/child.h"
 
 #define SLOW_MS 100

@@ -17,11 +17,11 @@
 #include "faults/repro.h"
 #include "faults/spawn.h"
 #include "faults/timed_faults.h"
-#include "raftctl/lib/base/text_file.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/text_file.h"
+#include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/options.h"
-#include "raftctl/lib/program/output.h"
+#include "raftctl/lib/program/output/output.h"
 #include "raftctl/lib/program/version.h"
 
 #define EXIT_REFUSED 75

@@ -18,8 +18,8 @@
 #include <unistd.h>
 
 #include "faults/fault.h"
-#include "raftctl/lib/base/text_file.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/text_file.h"
+#include "raftctl/lib/base/text/units.h"
 
 void
 journal_path(const struct lab *lab, const char *name, char path[PATH_MAX])

@@ -8,7 +8,7 @@
 #include <strings.h>
 
 #include "faults/fault.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 #define DELAY_MAX_MS 60000u
 #define RATE_MAX_BITS 100000000000ull

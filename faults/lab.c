@@ -12,8 +12,8 @@
 
 #include "raftctl/lib/base/address.h"
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/text_file.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/text_file.h"
+#include "raftctl/lib/base/text/units.h"
 
 #define LINE_LEN 1024
 

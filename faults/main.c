@@ -6,7 +6,7 @@
 #include <sysexits.h>
 
 #include "faults/fault_commands.h"
-#include "raftctl/lib/program/flush_output.h"
+#include "raftctl/lib/program/output/flush_output.h"
 #include "raftctl/lib/program/standard_streams.h"
 
 int

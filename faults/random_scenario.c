@@ -14,7 +14,7 @@
 #include "faults/lab.h"
 #include "faults/plan.h"
 #include "raftctl/lib/base/splitmix.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 #define WINDOW_MIN_MS 1000u
 #define WINDOW_MAX_MS 5000u

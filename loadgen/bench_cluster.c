@@ -18,7 +18,7 @@
 #include "loadgen/load/hist.h"
 #include "loadgen/option.h"
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/text_file.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/program_files.h"
 

@@ -21,7 +21,7 @@
 #include "loadgen/summary.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/client/client.h"
-#include "raftctl/lib/client/endpoint.h"
+#include "raftctl/lib/client/servers/endpoint.h"
 #include "raftctl/lib/program/options.h"
 #include "raftctl/lib/program/version.h"
 

@@ -26,11 +26,11 @@
 #include "loadgen/option.h"
 #include "loadgen/report.h"
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/base/units.h"
-#include "raftctl/lib/base/utf8.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/base/text/units.h"
+#include "raftctl/lib/base/text/utf8.h"
 #include "raftctl/lib/program/options.h"
-#include "raftctl/lib/program/output.h"
+#include "raftctl/lib/program/output/output.h"
 
 #define MEM_DEFAULT ((size_t)2 << 30)
 #define TIME_DEFAULT_MS (5u * 60 * 1000)

@@ -14,7 +14,7 @@
 #include "loadgen/option.h"
 #include "loadgen/report.h"
 #include "loadgen/report_text.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/program/options.h"
 
 #define NAME_MAX_BYTES 200

@@ -8,7 +8,7 @@
 #include "loadgen/loadgen_commands.h"
 #include "loadgen/measure.h"
 #include "loadgen/summary.h"
-#include "raftctl/lib/client/settings.h"
+#include "raftctl/lib/client/servers/settings.h"
 
 static volatile int stop;
 

@@ -17,8 +17,8 @@
 #include "loadgen/option.h"
 #include "loadgen/report.h"
 #include "loadgen/summary.h"
-#include "raftctl/lib/base/units.h"
-#include "raftctl/lib/client/settings.h"
+#include "raftctl/lib/base/text/units.h"
+#include "raftctl/lib/client/servers/settings.h"
 #include "raftctl/lib/program/options.h"
 
 #define STEPS_MAX CURVE_POINTS_MAX

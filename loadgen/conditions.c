@@ -9,11 +9,11 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/base/shell_quote.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/base/text/shell_quote.h"
 #include "raftctl/lib/client/client.h"
-#include "raftctl/lib/client/endpoint.h"
-#include "raftctl/lib/program/output.h"
+#include "raftctl/lib/client/servers/endpoint.h"
+#include "raftctl/lib/program/output/output.h"
 #include "raftctl/lib/program/version.h"
 
 #define STATUS_MS 1000

@@ -15,9 +15,9 @@
 #include "loadgen/load/probes.h"
 #include "loadgen/load/stream_ops.h"
 #include "loadgen/measure.h"
-#include "raftctl/lib/base/shell_quote.h"
+#include "raftctl/lib/base/text/shell_quote.h"
 #include "raftctl/lib/client/client.h"
-#include "raftctl/lib/client/settings.h"
+#include "raftctl/lib/client/servers/settings.h"
 #include "raftctl/lib/records/registry.h"
 
 /* The --timeout of a load can be shorter than an election. */

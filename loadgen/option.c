@@ -11,7 +11,7 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#include "raftctl/lib/program/flush_output.h"
+#include "raftctl/lib/program/output/flush_output.h"
 
 int
 option_matches(char **argv, int i, const char *name, const char **value)

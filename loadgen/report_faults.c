@@ -9,7 +9,7 @@
 
 #include "loadgen/draw.h"
 #include "loadgen/judge/explain/html.h"
-#include "raftctl/lib/base/json_member.h"
+#include "raftctl/lib/base/text/json_member.h"
 
 #define ROW_HEIGHT 30	 /* in SVG units */
 #define NAME_LEN_MAX 24	 /* bytes of a kind or a detail in a label */

@@ -10,7 +10,7 @@
 #include "loadgen/report_faults.h"
 #include "loadgen/report_findings.h"
 #include "loadgen/summary.h"
-#include "raftctl/lib/program/fit_terminal.h"
+#include "raftctl/lib/program/output/fit_terminal.h"
 
 #define TITLE "%-20s"
 #define CELL_COLUMNS 16

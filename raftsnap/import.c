@@ -10,8 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/lib/program/key_reader.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/input/key_reader.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftctl/lib/records/registry.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 #include "raftd/fsm/kv/store/level.h"

@@ -11,8 +11,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftctl/lib/records/registry.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"

@@ -10,12 +10,12 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/command_table.h"
-#include "raftctl/lib/program/flush_output.h"
 #include "raftctl/lib/program/options.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/flush_output.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftctl/lib/program/version.h"
 #include "raftctl/lib/records/registry.h"
 #include "raftsnap/base/errors.h"

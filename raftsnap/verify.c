@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
 #include "raftsnap/io/read_source.h"

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/program/flush_output.h"
+#include "raftctl/lib/program/output/flush_output.h"
 
 #define POLL_MS 50
 /*

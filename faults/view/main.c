@@ -18,11 +18,11 @@
 #include "faults/leader_word.h"
 #include "faults/view/lab_logs.h"
 #include "faults/view/print_timeline.h"
-#include "raftctl/lib/base/point_in_time.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/point_in_time.h"
+#include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/program/child.h"
-#include "raftctl/lib/program/flush_output.h"
 #include "raftctl/lib/program/options.h"
+#include "raftctl/lib/program/output/flush_output.h"
 #include "raftctl/lib/program/standard_streams.h"
 
 #define RUNS_MAX 8

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/base64.h"
+#include "raftctl/lib/base/text/base64.h"
 
 struct recorder {
 	int fd;

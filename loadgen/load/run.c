@@ -19,7 +19,7 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/client/client.h"
-#include "raftctl/lib/client/tls_environment.h"
+#include "raftctl/lib/client/servers/tls_environment.h"
 
 /*
  * The lower bits of a message ID contain the number of the slot.  The upper

@@ -11,12 +11,12 @@
 #include <unistd.h>
 
 #include "loadgen/load/probes.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/client/client.h"
-#include "raftctl/lib/client/discover.h"
-#include "raftctl/lib/client/endpoint.h"
-#include "raftctl/lib/client/settings.h"
-#include "raftctl/lib/client/tls_environment.h"
+#include "raftctl/lib/client/servers/discover.h"
+#include "raftctl/lib/client/servers/endpoint.h"
+#include "raftctl/lib/client/servers/settings.h"
+#include "raftctl/lib/client/servers/tls_environment.h"
 #include "raftctl/lib/program/options.h"
 #include "raftctl/lib/tls/tls.h"
 #include "raftctl/lib/wire/wire.h"

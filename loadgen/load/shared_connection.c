@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/client/client.h"
-#include "raftctl/lib/client/tls_environment.h"
+#include "raftctl/lib/client/servers/tls_environment.h"
 #include "raftctl/lib/wire/wire.h"
 
 void

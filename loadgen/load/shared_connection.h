@@ -26,7 +26,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/lib/client/endpoint.h"
+#include "raftctl/lib/client/servers/endpoint.h"
 #include "raftctl/lib/tls/tls.h"
 #include "raftctl/lib/wire/frame.h"
 

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "raftctl/lib/base/splitmix.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 #define SHARE_MAX 1000000u
 /*

@@ -14,7 +14,7 @@
 #include "loadgen/load/filler.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/client/client.h"
-#include "raftctl/lib/client/endpoint.h"
+#include "raftctl/lib/client/servers/endpoint.h"
 
 #define KEY_LEN_MAX 40
 #define PAUSE_NS 1000000 /* pause after a refused put */

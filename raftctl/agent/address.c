@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/text/hex.h"
 
 /* Change this with the protocol, so that no command finds an older agent. */
 #define PROTOCOL "1 " RAFTKIT_VERSION

@@ -18,7 +18,7 @@
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/program/command_table.h"
 #include "raftctl/lib/program/options.h"
-#include "raftctl/lib/program/output.h"
+#include "raftctl/lib/program/output/output.h"
 
 struct cli {
 	const struct program *program;

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "raftctl/cli/cli.h"
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/base/text/text_file.h"
 
 /*
  * JSON input may be longer than the longest value, because a transaction may

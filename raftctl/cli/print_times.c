@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "raftctl/cli/cli.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 
 /*
  * The label of each part.  print_part() appends the server ID, if the part has

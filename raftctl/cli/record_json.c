@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "raftctl/cli/cli.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 
 const struct output_column cli_record_columns[] = {
     {"KEY", "key"},

@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "raftctl/agent/address.h"
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/text_file.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/program_files.h"
 

@@ -7,7 +7,7 @@
 #ifndef RAFTCTL_CLI_USE_AGENT_H
 #define RAFTCTL_CLI_USE_AGENT_H
 
-#include "raftctl/lib/client/tls_environment.h"
+#include "raftctl/lib/client/servers/tls_environment.h"
 
 /* Name of the process that guards a command, in ps(1) and for killall(1). */
 #define GUARD_NAME "lock-guard"

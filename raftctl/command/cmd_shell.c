@@ -26,7 +26,7 @@
 #include "raftctl/command/complete.h"
 #include "raftctl/command/shell_input.h"
 #include "raftctl/command/shell_words.h"
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/text_file.h"
 #include "raftctl/lib/program/child.h"
 
 #define LINE_LEN_MAX (2u << 20) /* enough for a line with a value */

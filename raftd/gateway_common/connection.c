@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "raftctl/lib/base/share.h"
+#include "raftctl/lib/base/shares/share.h"
 #include "raftd/gateway_common/blocked_conns.h"
 #include "raftd/gateway_common/upstream.h"
 

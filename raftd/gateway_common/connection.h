@@ -13,7 +13,7 @@
 #ifndef RAFTD_GATEWAY_COMMON_CONNECTION_H
 #define RAFTD_GATEWAY_COMMON_CONNECTION_H
 
-#include "raftctl/lib/base/fair_queue.h"
+#include "raftctl/lib/base/shares/fair_queue.h"
 #include "raftctl/lib/wire/user_load.h"
 #include "raftd/gateway_common/inserts.h"
 #include "raftd/gateway_common/process.h"

@@ -5,8 +5,8 @@
 
 #include <stdio.h>
 
-#include "raftctl/lib/base/share.h"
-#include "raftctl/lib/base/user_counts.h"
+#include "raftctl/lib/base/shares/share.h"
+#include "raftctl/lib/base/shares/user_counts.h"
 #include "raftd/gateway_common/connection.h"
 
 #define WARNING_INTERVAL_NS (60000 * TIMER_MS)

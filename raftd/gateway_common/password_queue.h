@@ -9,7 +9,7 @@
 #ifndef RAFTD_GATEWAY_COMMON_PASSWORD_QUEUE_H
 #define RAFTD_GATEWAY_COMMON_PASSWORD_QUEUE_H
 
-#include "raftctl/lib/base/fair_queue.h"
+#include "raftctl/lib/base/shares/fair_queue.h"
 #include "raftctl/lib/users/password.h"
 
 #define PASSWORD_JOBS_MAX 1024 /* waiting requests, without the reserve */

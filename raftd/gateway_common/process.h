@@ -31,7 +31,7 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#include "raftctl/lib/base/user_counts.h"
+#include "raftctl/lib/base/shares/user_counts.h"
 #include "raftctl/lib/records/blocks.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftd/gateway_common/process_env.h"

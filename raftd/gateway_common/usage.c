@@ -3,7 +3,7 @@
  */
 #include "raftd/gateway_common/usage.h"
 
-#include "raftctl/lib/base/share.h"
+#include "raftctl/lib/base/shares/share.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/upstream.h"
 

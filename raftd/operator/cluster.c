@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 struct kube_target
 cluster_target(const struct cluster *c, enum kube_kind kind, const char *name)

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/text_file.h"
 #include "raftd/operator/document.h"
 #include "raftd/operator/json_filter.h"
 

@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/text_file.h"
 #include "raftctl/lib/program/child.h"
 #include "raftd/operator/lease.h"
 #include "raftd/operator/monitor/pages.h"

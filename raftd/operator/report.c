@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/wire/feature_level.h"
 #include "raftd/operator/observe.h"
 #include "raftd/operator/storage/backups.h"

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <sysexits.h>
 
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/text_file.h"
 #include "raftd/step/script.h"
 
 #define HISTORY_LINES 1000

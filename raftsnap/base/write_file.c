@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftsnap/base/errors.h"
 #include "raftwal/file/disk.h"
 

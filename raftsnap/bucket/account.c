@@ -11,8 +11,8 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/setting_lines.h"
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/setting_lines.h"
+#include "raftctl/lib/base/text/text_file.h"
 
 #define FILE_LEN_MAX (16u << 20)
 #define BLANKS " \t"

@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/hmac.h"
+#include "raftctl/lib/base/text/hex.h"
 
 #define DATE_LEN 8 /* length of the part YYYYMMDD of a date */
 #define SCOPE_MAX 128

@@ -26,10 +26,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/base64.h"
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/base64.h"
+#include "raftctl/lib/base/text/text_file.h"
 #include "raftctl/lib/program/child.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
 #include "raftsnap/bucket/account.h"

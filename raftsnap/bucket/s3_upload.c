@@ -20,8 +20,8 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/hex.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/base/text/hex.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"

@@ -16,11 +16,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/base/units.h"
-#include "raftctl/lib/client/await_snapshot.h"
-#include "raftctl/lib/client/discover.h"
-#include "raftctl/lib/client/settings.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/base/text/units.h"
+#include "raftctl/lib/client/servers/discover.h"
+#include "raftctl/lib/client/servers/settings.h"
+#include "raftctl/lib/client/tasks/await_snapshot.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/feature_level.h"
 #include "raftsnap/base/errors.h"

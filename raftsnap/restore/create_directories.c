@@ -20,8 +20,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"

@@ -10,10 +10,10 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "raftctl/lib/client/settings.h"
+#include "raftctl/lib/client/servers/settings.h"
 #include "raftctl/lib/kafka/topic_settings.h"
-#include "raftctl/lib/program/output.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/output.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
 #include "raftsnap/restore/load_records.h"

@@ -11,7 +11,7 @@
 #include <sys/param.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftd/fsm/stream/streamstate.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/restore/load_room.h"

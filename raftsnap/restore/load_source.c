@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/array.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftd/fsm/kv/kv.h"
 #include "raftd/fsm/stream/streamcopy.h"
 #include "raftsnap/base/errors.h"

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/base/units.h"
-#include "raftctl/lib/client/endpoint.h"
+#include "raftctl/lib/base/text/units.h"
+#include "raftctl/lib/client/servers/endpoint.h"
 
 #define ID_LEN_MAX 24
 

@@ -13,8 +13,8 @@
 #include <xxhash.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/units.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/base/text/units.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftctl/lib/wire/old_levels.h"
 #include "raftd/fsm/kv/store/restored_cluster.h"
 #include "raftsnap/base/errors.h"

@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftctl/lib/program/replace_target.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"

@@ -15,7 +15,7 @@
 #include <time.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftctl/lib/records/revision_schedule.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"

@@ -15,7 +15,7 @@
 #include <xxhash.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
 #include "raftsnap/io/backup_writer.h"

@@ -11,9 +11,9 @@
 #include <xxhash.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/point_in_time.h"
-#include "raftctl/lib/base/units.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/base/text/point_in_time.h"
+#include "raftctl/lib/base/text/units.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftctl/lib/wire/old_levels.h"
 #include "raftd/fsm/kv/kv.h"
 #include "raftsnap/base/errors.h"

@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftctl/lib/records/registry.h"
 #include "raftsnap/state/image.h"
 #include "raftsnap/state/state.h"

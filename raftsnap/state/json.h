@@ -6,7 +6,7 @@
 
 #include <jansson.h>
 
-#include "raftctl/lib/program/output.h"
+#include "raftctl/lib/program/output/output.h"
 #include "raftsnap/state/image.h"
 #include "raftwal/snapshot/snapshot.h"
 

@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"

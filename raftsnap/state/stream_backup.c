@@ -8,7 +8,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/wire/old_levels.h"
 #include "raftd/fsm/stream/streamgaps.h"
 #include "raftsnap/base/errors.h"

@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/text/hex.h"
 #include "raftwal/archive/segment_file.h"
 #include "raftwal/file/bytes.h"
 #include "raftwal/file/crc32c.h"

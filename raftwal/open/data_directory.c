@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/program/replica_dirs.h"
 #include "raftwal/directory/registry_note.h"
 #include "raftwal/log/scan.h"

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/text/hex.h"
 #include "raftwal/repair/recover.h"
 
 static int

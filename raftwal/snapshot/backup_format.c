@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/base/hex.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/hex.h"
+#include "raftctl/lib/base/text/units.h"
 #include "raftwal/snapshot/snapshot_internal.h"
 
 #define FIRST_NAME "1.snap"

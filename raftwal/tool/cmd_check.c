@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/tool/check_directory.h"
 #include "raftwal/tool/print.h"

@@ -13,7 +13,7 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/program_files.h"
 #include "raftwal/directory/identity.h"

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <sysexits.h>
 
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftwal/repair/directory_info.h"
 #include "raftwal/tool/print.h"
 #include "raftwal/tool/skipped.h"

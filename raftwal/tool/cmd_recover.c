@@ -11,9 +11,9 @@
 #include <sysexits.h>
 #include <time.h>
 
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/base/text_file.h"
-#include "raftctl/lib/client/endpoint.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/base/text/text_file.h"
+#include "raftctl/lib/client/servers/endpoint.h"
 #include "raftctl/lib/program/replica_dirs.h"
 #include "raftwal/repair/recover.h"
 #include "raftwal/repair/undo_append.h"

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <sysexits.h>
 
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftwal/directory/identity.h"
 #include "raftwal/open/data_directory.h"
 #include "raftwal/repair/repair.h"

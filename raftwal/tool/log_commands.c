@@ -11,7 +11,7 @@
 
 #include "raftctl/lib/base/errtext.h"
 
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftwal/log/log_groups.h"
 #include "raftwal/log/scan.h"
 #include "raftwal/repair/directory_info.h"

@@ -12,9 +12,9 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/hex.h"
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/base/text/hex.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftctl/lib/records/registry.h"
 #include "raftwal/tool/waltool.h"
 

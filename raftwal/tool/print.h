@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "raftctl/lib/base/errtext.h"
-#include "raftctl/lib/program/jsonwriter.h"
+#include "raftctl/lib/program/output/jsonwriter.h"
 
 #define TOOL_FILE_MAX 128 /* size of a path below a data directory */
 

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/program/fit_terminal.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/program/output/fit_terminal.h"
 #include "raftwal/file/bytes.h"
 #include "raftwal/repair/walk.h"
 

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
-#include "raftctl/lib/base/format_units.h"
+#include "raftctl/lib/base/text/format_units.h"
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/tool/print.h"
 

@@ -8,9 +8,9 @@
 #include <string.h>
 #include <sysexits.h>
 
-#include "raftctl/lib/client/await_snapshot.h"
-#include "raftctl/lib/client/settings.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/client/servers/settings.h"
+#include "raftctl/lib/client/tasks/await_snapshot.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 
 struct remote {
 	struct client_sync *sync;

@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/base/hex.h"
-#include "raftctl/lib/base/utf8.h"
+#include "raftctl/lib/base/text/hex.h"
+#include "raftctl/lib/base/text/utf8.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/wire.h"
 

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/lib/program/jsonwriter.h"
+#include "raftctl/lib/program/output/jsonwriter.h"
 #include "raftwal/log/wal.h"
 
 /*

@@ -13,9 +13,9 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/errtext.h"
-#include "raftctl/lib/program/flush_output.h"
 #include "raftctl/lib/program/options.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/flush_output.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftctl/lib/program/replica_dirs.h"
 #include "raftctl/lib/program/version.h"
 #include "raftctl/lib/records/registry.h"

@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "raftctl/lib/program/command_table.h"
-#include "raftctl/lib/program/output.h"
+#include "raftctl/lib/program/output/output.h"
 #include "raftwal/file/disk.h"
 #include "raftwal/tool/record_clock.h"
 #include "raftwal/tool/show.h"

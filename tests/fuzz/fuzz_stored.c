@@ -12,7 +12,7 @@
 
 #include "raftctl/command/topics/kafka_batch.h"
 #include "raftctl/lib/kafka/topic_settings.h"
-#include "raftctl/lib/program/etcd_output.h"
+#include "raftctl/lib/program/input/etcd_output.h"
 #include "raftctl/lib/users/auth_table.h"
 #include "raftd/gateway/auth/auth_token.h"
 #include "raftd/gateway_common/reply.h"

@@ -6,7 +6,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "raftctl/lib/base/utf8.h"
+#include "raftctl/lib/base/text/utf8.h"
 
 /* A longer value appears as its head, its tail, its length and its hash. */
 #define VALUE_LEN_MAX 64

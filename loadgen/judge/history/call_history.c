@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "loadgen/judge/history/callstream.h"
-#include "raftctl/lib/base/base64.h"
+#include "raftctl/lib/base/text/base64.h"
 
 #define TOPIC_LEN_MAX 4096u
 /*

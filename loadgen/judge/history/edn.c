@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/base/json_escape.h"
+#include "raftctl/lib/base/text/json_escape.h"
 
 void
 edn_init(struct edn *e, const char *text, size_t len, struct membudget *budget)

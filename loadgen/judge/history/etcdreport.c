@@ -11,8 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/json_member.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/json_member.h"
+#include "raftctl/lib/base/text/jsontext.h"
 
 #define OBJECT_LEN_MAX (64u * 1024 * 1024)
 /*

@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/base/base64.h"
-#include "raftctl/lib/base/json_escape.h"
-#include "raftctl/lib/base/utf8.h"
+#include "raftctl/lib/base/text/base64.h"
+#include "raftctl/lib/base/text/json_escape.h"
+#include "raftctl/lib/base/text/utf8.h"
 
 struct cursor {
 	const char *p, *end;

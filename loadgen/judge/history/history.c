@@ -6,8 +6,8 @@
 #include "loadgen/judge/history/call_history.h"
 #include "loadgen/judge/history/histline.h"
 #include "loadgen/judge/history/jepsen.h"
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/base/text/text_file.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "loadgen/judge/history/edn.h"
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/text_file.h"
 
 #define EXPIRED_EVERY 4096u /* events between calls of expired_cb() */
 

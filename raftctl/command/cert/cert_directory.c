@@ -16,7 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/text_file.h"
 #include "raftctl/lib/program/module.h"
 #include "raftctl/lib/program/replace_target.h"
 #include "raftctl/lib/tls/indented_list.h"

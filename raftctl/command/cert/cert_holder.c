@@ -10,7 +10,7 @@
 #include <time.h>
 
 #include "raftctl/command/cert/cert_record.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 #define PATH_LEN_MAX (TLS_NAME_MAX + 16) /* NAME/client-ca.pem */
 

@@ -11,7 +11,7 @@
 
 #include "raftctl/command/cert/cert_holder.h"
 #include "raftctl/command/cert/commands.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 #define AUTHORITY_VALID_S (3650 * CERT_DAY_S)
 #define HOLDER_VALID_S (730 * CERT_DAY_S)

@@ -11,8 +11,8 @@
 #include <sys/param.h>
 
 #include "raftctl/command/clients/rank_clients.h"
-#include "raftctl/lib/base/utf8.h"
-#include "raftctl/lib/program/fit_terminal.h"
+#include "raftctl/lib/base/text/utf8.h"
+#include "raftctl/lib/program/output/fit_terminal.h"
 
 /* With these limits, a name, any address and one figure fit into 80 columns. */
 #define WHO_LEN_MAX 30

@@ -4,7 +4,7 @@
 #ifndef RAFTCTL_COMMAND_CLIENTS_PRINT_CLIENTS_H
 #define RAFTCTL_COMMAND_CLIENTS_PRINT_CLIENTS_H
 
-#include "raftctl/lib/program/output.h"
+#include "raftctl/lib/program/output/output.h"
 
 /* Print the first `max` users. */
 void print_users(enum output_format, json_t *users, size_t max);

@@ -10,7 +10,7 @@
 #include "raftctl/cli/many_calls.h"
 #include "raftctl/command/members/placement.h"
 #include "raftctl/lib/base/event_loop.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 
 /* The requests to one replica. */
 struct replica {

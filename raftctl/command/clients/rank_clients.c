@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/base/json_member.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/json_member.h"
+#include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/wire/wire.h"
 
 struct load

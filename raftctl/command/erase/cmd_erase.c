@@ -14,7 +14,7 @@
 #include "raftctl/command/inspect/find_problems.h"
 #include "raftctl/command/members/placement.h"
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 
 /* A replica keeps a file for up to a minute after a backup has read it. */
 #define PATIENCE_MS 90000

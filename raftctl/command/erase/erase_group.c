@@ -11,7 +11,7 @@
 #include "raftctl/command/members/placement.h"
 #include "raftctl/command/members/query_members.h"
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/records/topic_keys.h"
 

@@ -13,7 +13,7 @@
 #include "raftctl/command/members/placement.h"
 #include "raftctl/command/members/query_members.h"
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 
 #define KEY_MAX 300
 #define POLL_MS_MIN 10 /* a server usually lists its files at once */

@@ -3,7 +3,7 @@
  */
 #include "raftctl/command/inspect/check_blocks.h"
 
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 
 void
 check_blocks(struct cli *cli, struct findings *f)

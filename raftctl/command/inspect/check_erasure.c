@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 
 #define MINUTE_MS UINT64_C(60000)
 #define HOUR_MS (60 * MINUTE_MS)

@@ -9,7 +9,7 @@
 #include <sys/param.h>
 
 #include "raftctl/command/members/placement.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 
 #define TEXT_MAX 1024
 #define NOTE_NAMES_MAX 16 /* groups in one finding */

@@ -15,7 +15,7 @@
 
 #include "raftctl/command/members/placement.h"
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/client/client.h"
 
 /*

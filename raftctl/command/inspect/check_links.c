@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/lib/base/json_member.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/json_member.h"
+#include "raftctl/lib/base/text/jsontext.h"
 
 /*
  * While a server serves requests, ignore failures that are shorter than this.

@@ -8,7 +8,7 @@
 #include "raftctl/command/readers/merge_rows.h"
 #include "raftctl/command/readers/run_survey.h"
 #include "raftctl/command/topics/find_topic.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 
 constexpr uint32_t CALL_MS = 2000;
 constexpr unsigned NAMED_MAX = 10; /* further readers are only counted */

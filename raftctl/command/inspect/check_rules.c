@@ -5,7 +5,7 @@
 
 #include <sys/param.h>
 
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 
 #define WHAT "access rules"
 

@@ -7,7 +7,7 @@
 
 #include "raftctl/command/inspect/check_groups.h"
 #include "raftctl/command/inspect/commands.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 enum { HEALTH_STRICT, HEALTH_CAN_STOP, HEALTH_CAN_STOP_ZONE };
 const struct program_option cmd_health_options[] = {

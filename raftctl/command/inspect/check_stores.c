@@ -9,8 +9,8 @@
 #include "raftctl/command/inspect/count_levels.h"
 #include "raftctl/command/members/placement.h"
 #include "raftctl/command/topics/find_topic.h"
-#include "raftctl/lib/base/format_units.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/format_units.h"
+#include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/records/revision_schedule.h"
 #include "raftctl/lib/wire/fixed_tables.h"
 

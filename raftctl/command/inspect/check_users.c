@@ -9,7 +9,7 @@
 #include "raftctl/command/clients/query_clients.h"
 #include "raftctl/command/clients/rank_clients.h"
 #include "raftctl/command/inspect/check_links.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/wire/fixed_tables.h"
 
 #define ASK_MS_MAX 2000

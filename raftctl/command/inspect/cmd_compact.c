@@ -6,7 +6,7 @@
 
 #include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/inspect/take_snapshot.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 /* Discard the history before a revision. */
 static int

@@ -17,7 +17,7 @@
 #include "raftctl/command/inspect/check_users.h"
 #include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/inspect/find_problems.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/wire/slow_trip.h"
 
 #define CLOCK_WRONG_MS 2000

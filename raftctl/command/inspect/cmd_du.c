@@ -7,9 +7,9 @@
 
 #include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/inspect/count_levels.h"
-#include "raftctl/lib/base/format_units.h"
-#include "raftctl/lib/base/units.h"
-#include "raftctl/lib/program/fit_terminal.h"
+#include "raftctl/lib/base/text/format_units.h"
+#include "raftctl/lib/base/text/units.h"
+#include "raftctl/lib/program/output/fit_terminal.h"
 
 #define TOP_TEXT 20 /* default of --top for a table */
 #define TOP_MAX 1000

@@ -10,7 +10,7 @@
 #include "raftctl/command/inspect/find_problems.h"
 #include "raftctl/command/members/placement.h"
 #include "raftctl/command/members/query_members.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/client/client.h"
 
 #define HASH_POLL_MS 20

@@ -8,8 +8,8 @@
 #include "raftctl/command/inspect/check_links.h"
 #include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/members/query_members.h"
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/program/fit_terminal.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/program/output/fit_terminal.h"
 
 static const struct output_column status_columns[] = {
     {"ID", "id"},

@@ -25,8 +25,8 @@
 #include "raftctl/command/clients/rank_clients.h"
 #include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/members/query_members.h"
-#include "raftctl/lib/base/units.h"
-#include "raftctl/lib/program/fit_terminal.h"
+#include "raftctl/lib/base/text/units.h"
+#include "raftctl/lib/program/output/fit_terminal.h"
 
 #define INTERVAL_MS_DEFAULT 1000
 #define INTERVAL_MS_MIN 100

@@ -8,8 +8,8 @@
 
 #include "raftctl/command/inspect/check_stop.h"
 #include "raftctl/command/inspect/commands.h"
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/base/text/units.h"
 
 #define POLL_MS_MIN 10
 #define POLL_MS_MAX 100

@@ -13,9 +13,9 @@
 
 #include "raftctl/command/inspect/check_groups.h"
 #include "raftctl/command/inspect/check_links.h"
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/base/utf8.h"
-#include "raftctl/lib/program/fit_terminal.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/base/text/utf8.h"
+#include "raftctl/lib/program/output/fit_terminal.h"
 
 #define ASK_MS_MAX 1000 /* timeout of one request */
 /* time limit for the list of members and the status of all servers */

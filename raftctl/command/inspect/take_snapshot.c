@@ -4,8 +4,8 @@
 #include "raftctl/command/inspect/take_snapshot.h"
 
 #include "raftctl/cli/cli.h"
-#include "raftctl/lib/client/await_snapshot.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/client/tasks/await_snapshot.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 
 static const struct output_column columns[] = {
     {"ID", "id"},

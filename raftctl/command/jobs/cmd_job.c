@@ -12,8 +12,8 @@
 #include "raftctl/command/jobs/job_worker.h"
 #include "raftctl/command/topics/append_entries.h"
 #include "raftctl/command/topics/stream_tail.h"
-#include "raftctl/lib/base/units.h"
-#include "raftctl/lib/base/utf8.h"
+#include "raftctl/lib/base/text/units.h"
+#include "raftctl/lib/base/text/utf8.h"
 
 #define TTL_MS_MIN 1000
 #define DAY_MS (UINT64_C(24) * 3600 * 1000)

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "raftctl/command/jobs/slot_steps.h"
-#include "raftctl/lib/client/lease_times.h"
+#include "raftctl/lib/client/tasks/lease_times.h"
 
 /* Append the current claim, or with ahead = 1 the next one. */
 static void

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "raftctl/lib/base/array.h"
-#include "raftctl/lib/base/utf8.h"
+#include "raftctl/lib/base/text/utf8.h"
 
 /* ---- reads --------------------------------------------------------------- */
 

@@ -8,7 +8,7 @@
 #include "raftctl/command/jobs/kept_result.h"
 #include "raftctl/command/jobs/slot_steps.h"
 #include "raftctl/lib/base/time_units.h"
-#include "raftctl/lib/client/lease_times.h"
+#include "raftctl/lib/client/tasks/lease_times.h"
 
 #define RENEW_RETRY_MS 50 /* pause after a failed renewal */
 #define RETRY_MS 200	  /* pause after another failed request */

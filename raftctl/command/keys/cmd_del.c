@@ -10,8 +10,8 @@
 #include "raftctl/command/keys/commands.h"
 #include "raftctl/command/keys/list_pages.h"
 #include "raftctl/command/keys/write_in_parts.h"
-#include "raftctl/lib/base/units.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/base/text/units.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftctl/lib/records/registry.h"
 
 /* largest number of keys that a server accepts in a delete request */

@@ -13,8 +13,8 @@
 #include "raftctl/command/keys/commands.h"
 #include "raftctl/command/keys/lease_times.h"
 #include "raftctl/command/keys/list_pages.h"
-#include "raftctl/lib/base/units.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/base/text/units.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftctl/lib/records/registry.h"
 
 const struct program_option cmd_export_options[] = {

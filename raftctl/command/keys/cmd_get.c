@@ -8,7 +8,7 @@
 
 #include "raftctl/command/keys/commands.h"
 #include "raftctl/command/keys/list_pages.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 const struct program_option cmd_get_options[] = {
     {"read", 0, "MODE", "consistency: linearizable (default), lease, stale"},

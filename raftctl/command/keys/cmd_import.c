@@ -16,8 +16,8 @@
 #include "raftctl/command/keys/commands.h"
 #include "raftctl/command/keys/import_queue.h"
 #include "raftctl/command/keys/prune_keys.h"
-#include "raftctl/lib/program/key_reader.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/input/key_reader.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftctl/lib/records/job_keys.h"
 #include "raftctl/lib/records/registry.h"
 

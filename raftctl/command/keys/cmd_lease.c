@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "raftctl/command/keys/commands.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 const struct program_option cmd_lease_options[] = {
     {"id", 0, "N", "with 'grant', use N as the ID of the new lease"},

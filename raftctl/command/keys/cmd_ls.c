@@ -7,7 +7,7 @@
 
 #include "raftctl/command/keys/commands.h"
 #include "raftctl/command/keys/list_pages.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 const struct program_option cmd_ls_options[] = {
     {"limit", 0, "N", "list at most N keys"},

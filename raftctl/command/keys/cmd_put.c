@@ -9,7 +9,7 @@
 #include "raftctl/cli/use_agent.h"
 #include "raftctl/command/keys/commands.h"
 #include "raftctl/command/keys/temporary_key.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 const struct program_option cmd_put_options[] = {
     {"if-absent", 0, NULL, "store only if the key does not exist"},

@@ -7,7 +7,7 @@
 
 #include "raftctl/command/keys/commands.h"
 #include "raftctl/command/keys/lease_times.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 static void
 print_ttl(struct cli *cli, const char *key, const struct key_time *t)

@@ -5,7 +5,7 @@
 #include <getopt.h>
 
 #include "raftctl/command/keys/commands.h"
-#include "raftctl/lib/program/json_input.h"
+#include "raftctl/lib/program/input/json_input.h"
 
 const struct program_option cmd_txn_options[] = {
     {"request-id", 0, "ID", "idempotency key; a retry is not applied again"},

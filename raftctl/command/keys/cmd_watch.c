@@ -12,7 +12,7 @@
 #include "raftctl/command/keys/position_file.h"
 #include "raftctl/command/keys/watch_batch.h"
 #include "raftctl/command/keys/watch_changes.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 const struct program_option cmd_watch_options[] = {
     {"prefix", 0, NULL, "watch all keys that begin with KEY"},

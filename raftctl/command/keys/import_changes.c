@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 
 static const char *const action_names[] = {[IMPORT_ADD] = "add",
     [IMPORT_CHANGE] = "change",

@@ -11,7 +11,7 @@
 #include <sys/param.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 
 #define BATCH_BYTES ((size_t)256 * 1024) /* a batch is full at this size */
 #define OPERATION_OVERHEAD 48 /* bytes of a put, apart from its data */

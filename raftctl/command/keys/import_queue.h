@@ -17,7 +17,7 @@
 #define RAFTCTL_COMMAND_KEYS_IMPORT_QUEUE_H
 
 #include "raftctl/command/keys/import_changes.h"
-#include "raftctl/lib/program/key_reader.h"
+#include "raftctl/lib/program/input/key_reader.h"
 
 #define IMPORT_BATCH_KEYS 128 /* largest transaction that all servers accept */
 #define IMPORT_QUEUE_KEYS (ROUND_WRITES_MAX * IMPORT_BATCH_KEYS)

@@ -9,7 +9,7 @@
 
 #include "raftctl/command/keys/import_queue.h"
 #include "raftctl/command/keys/list_pages.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 
 #define BATCH_KEYS_MAX 1000 /* the servers' limit for a delete request */
 /* fits into a request even if the servers have a small --value-max */

@@ -10,7 +10,7 @@
 #include "raftctl/command/process/run_command.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/time_units.h"
-#include "raftctl/lib/client/lease_times.h"
+#include "raftctl/lib/client/tasks/lease_times.h"
 #include "raftctl/lib/program/child.h"
 
 /*

@@ -18,8 +18,8 @@
 #include "raftctl/command/keys/watch_batch.h"
 #include "raftctl/command/process/defer_signals.h"
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/units.h"
-#include "raftctl/lib/client/watch_check.h"
+#include "raftctl/lib/base/text/units.h"
+#include "raftctl/lib/client/tasks/watch_check.h"
 
 #define LINE_EXTRA_MAX 128 /* what a line adds to the fields of its change */
 

@@ -23,7 +23,7 @@
 
 #include "raftctl/cli/cli.h"
 #include "raftctl/command/keys/position_file.h"
-#include "raftctl/lib/client/watch_stream.h"
+#include "raftctl/lib/client/tasks/watch_stream.h"
 
 /* "RRRRRRRRRRRRRRRR-NNNN", see `append` in raftrpc(5) */
 #define ENTRY_ID_LEN 21

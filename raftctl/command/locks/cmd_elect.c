@@ -8,7 +8,7 @@
 #include "raftctl/command/locks/commands.h"
 #include "raftctl/command/locks/lock_options.h"
 #include "raftctl/command/locks/observe_check.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 /*
  * Longest time that one request waits for a leader change.  It is shorter than

@@ -11,7 +11,7 @@
 #include "raftctl/cli/hidden_options.h"
 #include "raftctl/command/locks/commands.h"
 #include "raftctl/command/locks/lock_options.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 #define SHARED_OR_SLOTS "-s cannot be combined with --slots"
 

@@ -15,8 +15,8 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/event_loop.h"
 #include "raftctl/lib/base/time_units.h"
-#include "raftctl/lib/client/lease_times.h"
-#include "raftctl/lib/client/lock_holder.h"
+#include "raftctl/lib/client/tasks/lease_times.h"
+#include "raftctl/lib/client/tasks/lock_holder.h"
 #include "raftctl/lib/program/child.h"
 
 #define RESPONSE_MS 1000 /* shortest time limit for the first response */

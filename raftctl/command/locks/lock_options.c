@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/base/units.h"
-#include "raftctl/lib/client/lease_times.h"
-#include "raftctl/lib/client/lock_holder.h"
+#include "raftctl/lib/base/text/units.h"
+#include "raftctl/lib/client/tasks/lease_times.h"
+#include "raftctl/lib/client/tasks/lock_holder.h"
 
 const struct lock_options lock_defaults = {
     .ttl_ms = 10000, .busy_status = -1, .slots = 1};

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "raftctl/lib/client/watch_check.h"
+#include "raftctl/lib/client/tasks/watch_check.h"
 
 /*
  * Try a read once, and release `params`.  Its result is a map, or an array of

@@ -7,7 +7,7 @@
 #include "raftctl/command/members/change_members.h"
 #include "raftctl/command/members/group_commands.h"
 #include "raftctl/command/members/run_moves.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 
 #define POLL_MS 30
 #define ASK_MS 1000 /* timeout for the members of a group */

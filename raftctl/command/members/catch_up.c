@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 #include "raftctl/lib/records/registry.h"
 
 /* Loading a snapshot shows no progress.  Assume at least this speed. */

@@ -9,10 +9,10 @@
 
 #include "raftctl/command/members/catch_up.h"
 #include "raftctl/command/members/commands.h"
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/base/units.h"
-#include "raftctl/lib/client/endpoint.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/base/text/units.h"
+#include "raftctl/lib/client/servers/endpoint.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 
 #define POLL_MS 50
 #define RETRY_MS 50

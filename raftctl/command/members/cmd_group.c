@@ -11,7 +11,7 @@
 #include "raftctl/command/members/group_commands.h"
 #include "raftctl/command/members/placement.h"
 #include "raftctl/command/members/query_members.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 /* Longest wait of `group rm` for one response of a group that may be down. */
 #define END_MS 5000

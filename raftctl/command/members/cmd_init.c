@@ -11,10 +11,10 @@
 
 #include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/member_list.h"
-#include "raftctl/lib/base/json_member.h"
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/client/discover.h"
-#include "raftctl/lib/client/endpoint.h"
+#include "raftctl/lib/base/text/json_member.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/client/servers/discover.h"
+#include "raftctl/lib/client/servers/endpoint.h"
 
 #define POLL_MS 50
 #define ID_TEXT_MAX 33 /* a cluster ID in hexadecimal, with its NUL */

@@ -2,7 +2,7 @@
  * cmd_members.c - members: list the members as the leader sees them.
  */
 #include "raftctl/command/members/commands.h"
-#include "raftctl/lib/program/fit_terminal.h"
+#include "raftctl/lib/program/output/fit_terminal.h"
 
 static const struct output_column member_columns[] = {
     {"ID", "id"},

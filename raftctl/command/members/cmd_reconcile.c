@@ -28,7 +28,7 @@
 #include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/declaration.h"
 #include "raftctl/command/members/group_commands.h"
-#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/output/progress_meter.h"
 
 #define ROUND_MS 50  /* pause between two rounds */
 #define CLOSE_MS 5   /* pause during a joint change */

@@ -17,7 +17,7 @@
 #include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/group_commands.h"
 #include "raftctl/command/members/plan_voters.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 
 #define ULL(n) ((unsigned long long)(n))
 #define POLL_MS 50

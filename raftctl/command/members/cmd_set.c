@@ -9,7 +9,7 @@
 #include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/group_commands.h"
 #include "raftctl/command/members/plan_voters.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 /*
  * Read ID=ADDR,..., with optional spaces after the commas.  Return a negative

@@ -10,8 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/base/text/text_file.h"
 
 #define RATE_MAX MEMBERS_CHANGES_MAX
 

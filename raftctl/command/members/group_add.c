@@ -9,7 +9,7 @@
 #include "raftctl/command/members/group_commands.h"
 #include "raftctl/command/members/query_members.h"
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 #define PROBE_MS 1000 /* timeout for asking a server whether it has a group */
 

@@ -3,7 +3,7 @@
  * group.
  */
 #include "raftctl/command/members/group_commands.h"
-#include "raftctl/lib/base/format_units.h"
+#include "raftctl/lib/base/text/format_units.h"
 
 static const struct output_column columns[] = {
     {"GROUP", "group"},

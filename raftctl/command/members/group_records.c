@@ -7,7 +7,7 @@
 
 #include "raftctl/command/members/placement.h"
 #include "raftctl/lib/base/array.h"
-#include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/text/hex.h"
 #include "raftctl/lib/wire/feature_level.h"
 
 /* records in one transaction; a server accepts 128 operations by default */

@@ -11,7 +11,7 @@
 
 #include "raftctl/command/members/group_commands.h"
 #include "raftctl/command/members/run_moves.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 #define ULL(n) ((unsigned long long)(n))
 /* A command for all groups waits so long for those without a leader. */

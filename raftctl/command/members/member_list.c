@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/lib/base/json_member.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/json_member.h"
+#include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/wire/old_errors.h"
 
 static void

@@ -9,8 +9,8 @@
 #include "raftctl/cli/many_calls.h"
 #include "raftctl/command/members/query_members.h"
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/base/text/units.h"
 
 #define POLL_MS 20
 #define GROUP_MS_MAX 1000 /* timeout for a group that does not respond */

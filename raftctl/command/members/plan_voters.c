@@ -9,7 +9,7 @@
 
 #include "raftctl/command/members/change_members.h"
 #include "raftctl/lib/base/compare.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 
 static int
 check_duplicates(struct cli *cli, const struct member *voters, unsigned count)

@@ -20,10 +20,10 @@
 #include "raftctl/command/members/commands.h"
 #include "raftctl/lib/base/address.h"
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/client/client.h"
-#include "raftctl/lib/client/discover.h"
-#include "raftctl/lib/client/endpoint.h"
+#include "raftctl/lib/client/servers/discover.h"
+#include "raftctl/lib/client/servers/endpoint.h"
 
 #define MEMBERS_MS_MAX 2000 /* timeout for the list of members */
 /* total timeout for trying all addresses of one server, on a fast link */

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/array.h"
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/text_file.h"
 
 struct process {
 	pid_t pid, parent;

@@ -4,7 +4,7 @@
 #include "raftctl/command/process/lease_client.h"
 
 #include "raftctl/cli/home_cluster.h"
-#include "raftctl/lib/client/lease_times.h"
+#include "raftctl/lib/client/tasks/lease_times.h"
 
 int
 lease_client_open(struct cli *cli, struct event_base *base, uint64_t ttl_ms,

@@ -11,9 +11,9 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/event_loop.h"
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/text_file.h"
 #include "raftctl/lib/program/child.h"
-#include "raftctl/lib/program/output.h"
+#include "raftctl/lib/program/output/output.h"
 
 #define EXIT_OS 71
 

@@ -9,7 +9,7 @@
 #include "raftctl/command/readers/merge_rows.h"
 #include "raftctl/command/readers/run_survey.h"
 #include "raftctl/lib/base/array.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 
 /* A group without partitions of the topic delays the command by this much. */
 constexpr uint32_t OTHER_GROUP_MS = 2000;

@@ -6,7 +6,7 @@
 
 #include <sys/param.h>
 
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 
 bool
 survivor_is_better(const struct survivor *a, const struct survivor *b)

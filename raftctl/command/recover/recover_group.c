@@ -30,8 +30,8 @@
 
 #include "raftctl/command/recover/recover_compare.h"
 #include "raftctl/lib/base/compare.h"
-#include "raftctl/lib/base/hex.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/hex.h"
+#include "raftctl/lib/base/text/jsontext.h"
 
 /* Record why the group gets no plan, and return false. */
 __attribute__((format(printf, 3, 4))) static bool

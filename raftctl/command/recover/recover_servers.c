@@ -20,8 +20,8 @@
 #include "raftctl/command/recover/recover_compare.h"
 #include "raftctl/command/recover/recover_running.h"
 #include "raftctl/command/recover/recover_text.h"
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/program/json_input.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/program/input/json_input.h"
 #include "raftctl/lib/program/replica_dirs.h"
 
 #define PLAN_FORMAT 2

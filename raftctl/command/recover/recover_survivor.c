@@ -19,11 +19,11 @@
 #include <unistd.h>
 
 #include "raftctl/command/recover/recover_running.h"
-#include "raftctl/lib/base/hex.h"
-#include "raftctl/lib/base/json_member.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/hex.h"
+#include "raftctl/lib/base/text/json_member.h"
+#include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/program/child.h"
-#include "raftctl/lib/program/output.h"
+#include "raftctl/lib/program/output/output.h"
 #include "raftctl/lib/program/program_files.h"
 
 #define OUTPUT_MAX (4u << 20) /* limit for the output of raftwal */

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "raftctl/command/recover/recover_compare.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 
 static void
 print_survivor(const struct recovery *r, const struct survivor *s)

@@ -23,8 +23,8 @@
 #include "raftctl/command/topics/topic_route.h"
 #include "raftctl/lib/base/array.h"
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/text_file.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/text_file.h"
+#include "raftctl/lib/base/text/units.h"
 
 const struct program_option cmd_append_options[] = {
     {"if-lock", 0, "NAME=TOKEN",

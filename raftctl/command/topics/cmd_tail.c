@@ -12,7 +12,7 @@
 #include "raftctl/command/topics/commands.h"
 #include "raftctl/command/topics/stream_tail.h"
 #include "raftctl/command/topics/tail_route.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 const struct program_option cmd_tail_options[] = {
     {"follow", 'f', NULL, "wait for new entries and print them, too"},

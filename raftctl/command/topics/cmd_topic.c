@@ -10,7 +10,7 @@
 #include "raftctl/command/topics/commands.h"
 #include "raftctl/command/topics/key_topics.h"
 #include "raftctl/command/topics/list_topics.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 #define CHANGES_MAX 64 /* Kafka has fewer settings */
 

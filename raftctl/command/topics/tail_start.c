@@ -9,8 +9,8 @@
 #include <time.h>
 
 #include "raftctl/command/members/query_members.h"
-#include "raftctl/lib/base/point_in_time.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/point_in_time.h"
+#include "raftctl/lib/base/text/units.h"
 
 #define YEAR_10000_MS UINT64_C(253402300800000)
 #define LINES_DEFAULT 10

@@ -3,7 +3,7 @@
  */
 #include "raftctl/command/users/await_servers.h"
 
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 
 #define POLL_MS 20
 

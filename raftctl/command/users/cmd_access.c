@@ -9,9 +9,9 @@
 #include "raftctl/command/users/ask_rights.h"
 #include "raftctl/command/users/await_servers.h"
 #include "raftctl/command/users/commands.h"
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/base/text_file.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/base/text/text_file.h"
+#include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/records/registry.h"
 
 #define OPERANDS_MAX 3 /* after the verb */

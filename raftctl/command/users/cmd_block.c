@@ -8,9 +8,9 @@
 #include "raftctl/command/clients/query_clients.h"
 #include "raftctl/command/users/await_servers.h"
 #include "raftctl/command/users/commands.h"
-#include "raftctl/lib/base/json_member.h"
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/json_member.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/records/blocks.h"
 #include "raftctl/lib/wire/user_load.h"
 

@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "raftctl/command/users/commands.h"
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/text_file.h"
 #include "raftctl/lib/program/module.h"
 #include "raftctl/lib/users/password.h"
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/un.h>
 
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 #define PATH_LEN_MAX (sizeof((struct sockaddr_un){}.sun_path) - 1)
 

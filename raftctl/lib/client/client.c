@@ -12,9 +12,9 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/client/client_internal.h"
-#include "raftctl/lib/client/discover.h"
-#include "raftctl/lib/client/settings.h"
-#include "raftctl/lib/client/tls_environment.h"
+#include "raftctl/lib/client/servers/discover.h"
+#include "raftctl/lib/client/servers/settings.h"
+#include "raftctl/lib/client/servers/tls_environment.h"
 #include "raftctl/lib/records/registry.h"
 
 #define LOOKUP_MS_DEFAULT 2000

@@ -56,7 +56,7 @@
 #include <stdint.h>
 
 #include "raftctl/lib/base/errtext.h"
-#include "raftctl/lib/client/endpoint.h"
+#include "raftctl/lib/client/servers/endpoint.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/traceparent.h"

@@ -14,7 +14,7 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/spare_socket.h"
 #include "raftctl/lib/client/client_internal.h"
-#include "raftctl/lib/client/tls_environment.h"
+#include "raftctl/lib/client/servers/tls_environment.h"
 
 #define SLOTS_MIN 16
 #define REQUESTS_DEFAULT 4096 /* of the setting client-requests */

@@ -17,8 +17,8 @@
 #include "raftctl/lib/base/time_units.h"
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/client/deadline.h"
-#include "raftctl/lib/client/endpoint.h"
-#include "raftctl/lib/client/tls_environment.h"
+#include "raftctl/lib/client/servers/endpoint.h"
+#include "raftctl/lib/client/servers/tls_environment.h"
 #include "raftctl/lib/wire/frame.h"
 
 #define CLIENT_OUT_MAX (1024 * 1024) /* limit of unsent bytes per connection */

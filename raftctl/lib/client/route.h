@@ -8,7 +8,7 @@
 #define RAFTCTL_LIB_CLIENT_ROUTE_H
 
 #include "raftctl/lib/client/client.h"
-#include "raftctl/lib/client/endpoint.h"
+#include "raftctl/lib/client/servers/endpoint.h"
 
 /* An endpoint with its addresses, and the one in use.  Zero means none. */
 struct route {

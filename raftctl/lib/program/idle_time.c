@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/text_file.h"
 
 bool
 idle_end_period(struct idle_period *p, uint64_t now_ns)

@@ -10,8 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/text_file.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/text_file.h"
+#include "raftctl/lib/base/text/units.h"
 
 #define LEFT "left" /* the IDs of removed members, one per line */
 #define FILE_LEN_MAX 65536

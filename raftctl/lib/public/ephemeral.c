@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/client/lease_times.h"
+#include "raftctl/lib/client/tasks/lease_times.h"
 #include "raftctl/lib/public/held_lease.h"
 
 struct raftkit_ephemeral {

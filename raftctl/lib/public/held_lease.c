@@ -8,7 +8,7 @@
 
 #include "raftctl/lib/base/thread.h"
 #include "raftctl/lib/base/time_units.h"
-#include "raftctl/lib/client/lease_times.h"
+#include "raftctl/lib/client/tasks/lease_times.h"
 
 #define NEVER_NS (INT32_MAX * SECOND_NS) /* the timer before the grant */
 /* time to leave a queue after a cancellation; covers one silent server */

@@ -15,7 +15,7 @@
 
 #include <pthread.h>
 
-#include "raftctl/lib/client/lock_holder.h"
+#include "raftctl/lib/client/tasks/lock_holder.h"
 #include "raftctl/lib/public/handle.h"
 
 #define LEASE_SUBJECT_MAX 224 /* includes the NUL */

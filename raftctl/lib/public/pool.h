@@ -14,7 +14,7 @@
 
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/client/route.h"
-#include "raftctl/lib/client/settings.h"
+#include "raftctl/lib/client/servers/settings.h"
 
 struct pool;
 

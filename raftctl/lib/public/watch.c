@@ -12,8 +12,8 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/event_loop.h"
 #include "raftctl/lib/base/thread.h"
-#include "raftctl/lib/client/watch_check.h"
-#include "raftctl/lib/client/watch_stream.h"
+#include "raftctl/lib/client/tasks/watch_check.h"
+#include "raftctl/lib/client/tasks/watch_stream.h"
 #include "raftctl/lib/public/handle.h"
 #include "raftctl/lib/public/watch_queue.h"
 

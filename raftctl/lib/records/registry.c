@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 bool
 registry_is_name(const char *s)

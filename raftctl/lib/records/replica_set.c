@@ -15,7 +15,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 size_t
 replica_set_key(uint32_t group, char key[REPLICA_KEY_MAX])

@@ -20,7 +20,7 @@
 #include <pthread.h>
 #include <sys/queue.h>
 
-#include "raftctl/lib/base/fair_queue.h"
+#include "raftctl/lib/base/shares/fair_queue.h"
 #include "raftctl/lib/tls/tls.h"
 
 #define TLS_GROUP_MAX 64 /* includes the NUL */

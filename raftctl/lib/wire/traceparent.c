@@ -6,7 +6,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/text/hex.h"
 
 /* Offsets in VERSION-TRACE-PARENT-FLAGS.  Each field follows a dash. */
 #define TRACE_AT 3

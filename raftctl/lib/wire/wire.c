@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/lib/base/utf8.h"
+#include "raftctl/lib/base/text/utf8.h"
 
 static const struct wire_status_info infos[] = {
     [WIRE_OK] = {"OK", 0, false},

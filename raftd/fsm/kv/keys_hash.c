@@ -3,7 +3,7 @@
  */
 #include "raftd/fsm/kv/keys_hash.h"
 
-#include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/text/hex.h"
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/kv/kvargs.h"
 #include "raftd/fsm/kv/store/long_queries.h"

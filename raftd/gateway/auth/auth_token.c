@@ -8,8 +8,8 @@
 #include <search.h>
 #include <stdlib.h>
 
-#include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/hmac.h"
+#include "raftctl/lib/base/text/hex.h"
 #include "raftctl/lib/users/password.h"
 
 #define MAC_LEN HMAC_LEN

@@ -10,10 +10,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/client/client.h"
-#include "raftctl/lib/client/watch_check.h"
-#include "raftctl/lib/program/jsonwriter.h"
+#include "raftctl/lib/client/tasks/watch_check.h"
+#include "raftctl/lib/program/output/jsonwriter.h"
 #include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/auth/auth_guard.h"
 #include "raftd/gateway/curl/etcd_metrics.h"

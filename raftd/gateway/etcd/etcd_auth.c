@@ -17,7 +17,7 @@
 
 #include <stdlib.h>
 
-#include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/text/hex.h"
 #include "raftctl/lib/client/client.h"
 #include "raftd/gateway/auth/auth_guard.h"
 #include "raftd/gateway/auth/auth_log.h"

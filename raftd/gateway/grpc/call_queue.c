@@ -5,7 +5,7 @@
 
 #include <sys/param.h>
 
-#include "raftctl/lib/base/share.h"
+#include "raftctl/lib/base/shares/share.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/deadline.h"
 #include "raftd/gateway/grpc/rpc.h"

@@ -24,7 +24,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/lib/base/fair_queue.h"
+#include "raftctl/lib/base/shares/fair_queue.h"
 #include "raftd/gateway_common/timer.h"
 
 struct exchange;

@@ -10,7 +10,7 @@
 #ifndef RAFTD_GATEWAY_GRPC_OUTPUT_TURNS_H
 #define RAFTD_GATEWAY_GRPC_OUTPUT_TURNS_H
 
-#include "raftctl/lib/base/fair_queue.h"
+#include "raftctl/lib/base/shares/fair_queue.h"
 #include "raftd/gateway_common/timer.h"
 
 struct conn;

@@ -11,9 +11,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "raftctl/lib/base/base64.h"
-#include "raftctl/lib/base/json_escape.h"
-#include "raftctl/lib/program/jsonwriter.h"
+#include "raftctl/lib/base/text/base64.h"
+#include "raftctl/lib/base/text/json_escape.h"
+#include "raftctl/lib/program/output/jsonwriter.h"
 
 #define NAME_LEN_MAX 64
 #define NUMBER_LEN_MAX 32

@@ -10,9 +10,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/http_target.h"
-#include "raftctl/lib/program/output.h"
+#include "raftctl/lib/base/text/hex.h"
+#include "raftctl/lib/program/output/output.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/http/slow_down.h"
 #include "raftd/gateway_common/connection.h"

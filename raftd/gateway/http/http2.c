@@ -19,7 +19,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/http/detect_http.h"
 #include "raftd/gateway/http/exchange.h"

@@ -3,7 +3,7 @@
  */
 #include "raftd/gateway/http/slow_down.h"
 
-#include "raftctl/lib/base/share.h"
+#include "raftctl/lib/base/shares/share.h"
 #include "raftd/gateway/http/exchange.h"
 #include "raftd/gateway/http/http2.h"
 #include "raftd/gateway_common/connection.h"

@@ -17,7 +17,7 @@
 #include <pthread.h>
 
 #include "raftctl/lib/base/listener_address.h"
-#include "raftctl/lib/client/endpoint.h"
+#include "raftctl/lib/client/servers/endpoint.h"
 #include "raftctl/lib/tls/tls.h"
 #include "raftctl/lib/wire/kafka_listeners.h"
 #include "raftd/gateway_common/os/refusal_log.h"

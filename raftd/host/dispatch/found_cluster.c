@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/text/hex.h"
 #include "raftd/host/base/join_list.h"
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"

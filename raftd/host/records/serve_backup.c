@@ -3,7 +3,7 @@
  */
 #include "raftd/host/records/serve_backup.h"
 
-#include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/text/hex.h"
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/records/backup_holds.h"

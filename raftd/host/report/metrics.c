@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/text/hex.h"
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/disk/erase_deleted.h"
 #include "raftd/host/disk/erase_report.h"

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "raftctl/lib/base/compare.h"
-#include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/text/hex.h"
 #include "raftctl/lib/base/time_units.h"
 #include "raftd/host/base/join_list.h"
 #include "raftd/host/disk/disk_pressure.h"

@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-#include "raftctl/lib/base/share.h"
+#include "raftctl/lib/base/shares/share.h"
 #include "raftd/fsm/session.h"
 #include "raftd/host/report/metrics_text.h"
 #include "raftd/host/requests/requests.h"

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 
-#include "raftctl/lib/base/user_counts.h"
+#include "raftctl/lib/base/shares/user_counts.h"
 #include "raftd/host/host.h"
 
 RB_HEAD(client_tree, request);

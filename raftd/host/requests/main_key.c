@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "raftctl/lib/base/utf8.h"
+#include "raftctl/lib/base/text/utf8.h"
 #include "raftd/fsm/fsm.h"
 
 struct first_keys {

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raftctl/lib/base/fair_queue.h"
+#include "raftctl/lib/base/shares/fair_queue.h"
 #include "raftd/host/requests/long_polls.h"
 #include "raftd/host/requests/request.h"
 #include "raftd/host/requests/request_times.h"

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "raftctl/lib/base/share.h"
+#include "raftctl/lib/base/shares/share.h"
 #include "raftd/fsm/session.h"
 #include "raftd/host/base/base.h"
 

@@ -22,7 +22,7 @@
 
 #include <bsd/sys/queue.h>
 
-#include "raftctl/lib/base/user_counts.h"
+#include "raftctl/lib/base/shares/user_counts.h"
 #include "raftctl/lib/wire/wire.h"
 
 struct host;

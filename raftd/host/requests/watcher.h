@@ -8,7 +8,7 @@
 
 #include <bsd/sys/tree.h>
 
-#include "raftctl/lib/base/user_counts.h"
+#include "raftctl/lib/base/shares/user_counts.h"
 #include "raftd/host/requests/change_notice.h"
 #include "raftd/host/requests/event_cache.h"
 #include "raftd/host/requests/interests.h"

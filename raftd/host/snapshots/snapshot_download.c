@@ -8,7 +8,7 @@
  */
 #include <string.h>
 
-#include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/text/hex.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/requests/requests.h"
 #include "raftd/host/snapshots/snapshots.h"

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "raftctl/lib/base/address.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/client/client.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/cluster/create_stream_groups.h"

@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-#include "raftctl/lib/base/base64.h"
+#include "raftctl/lib/base/text/base64.h"
 #include "raftd/gateway_common/blocked_conns.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/kafka/cluster/kafka_fields.h"

@@ -4,7 +4,7 @@
  */
 #include "raftd/kafka/login/sasl_messages.h"
 
-#include "raftctl/lib/base/base64.h"
+#include "raftctl/lib/base/text/base64.h"
 
 #define HEADER_LEN_MAX (5 + 3 * AUTH_NAME_MAX) /* n,a=NAME, with escapes */
 

@@ -6,7 +6,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "raftctl/lib/base/fair_queue.h"
+#include "raftctl/lib/base/shares/fair_queue.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/kafka/cluster/kafka_request.h"

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/lib/base/utf8.h"
+#include "raftctl/lib/base/text/utf8.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/topics/batch_limit.h"

@@ -9,10 +9,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "raftctl/lib/base/base64.h"
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/base64.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/base/text/text_file.h"
 #include "raftd/operator/manifests.h"
 #include "raftd/operator/objects.h"
 #include "raftd/operator/run_raftctl.h"

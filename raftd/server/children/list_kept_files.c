@@ -15,8 +15,8 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/base/thread.h"
-#include "raftctl/lib/base/units.h"
 #include "raftd/server/children/group_process.h"
 #include "raftd/server/children/replica_files.h"
 #include "raftwal/archive/archive_view.h"

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/placement/plan.h"
 #include "raftd/server/children/held_clients.h"
 #include "raftd/server/children/local_registry.h"

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 
 /*
  * A restore or a recovery raises the revision above this one, see

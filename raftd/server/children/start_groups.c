@@ -17,7 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/placement/plan.h"
 #include "raftctl/lib/program/child.h"
 #include "raftd/server/children/group_process.h"

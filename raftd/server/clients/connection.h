@@ -26,7 +26,7 @@
 #include <stdlib.h>
 #include <sys/queue.h>
 
-#include "raftctl/lib/base/user_counts.h"
+#include "raftctl/lib/base/shares/user_counts.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/traceparent.h"
 #include "raftctl/lib/wire/wire.h"

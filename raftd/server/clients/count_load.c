@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/text_file.h"
 #include "raftd/fsm/fsm.h"
 
 #define SAMPLE_NS UINT64_C(250000000)

@@ -12,10 +12,10 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/hex.h"
-#include "raftctl/lib/base/share.h"
-#include "raftctl/lib/base/units.h"
-#include "raftctl/lib/base/user_counts.h"
+#include "raftctl/lib/base/shares/share.h"
+#include "raftctl/lib/base/shares/user_counts.h"
+#include "raftctl/lib/base/text/hex.h"
+#include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/guard.h"

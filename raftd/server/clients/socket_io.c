@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/user_counts.h"
+#include "raftctl/lib/base/shares/user_counts.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/clients/backpressure.h"

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/setting_lines.h"
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/setting_lines.h"
+#include "raftctl/lib/base/text/text_file.h"
 #include "raftd/server/conf/conf_check.h"
 #include "raftd/server/conf/conf_mistakes.h"
 #include "raftd/server/conf/parse_values.h"

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/address.h"
-#include "raftctl/lib/base/setting_lines.h"
+#include "raftctl/lib/base/text/setting_lines.h"
 #include "raftd/server/os/net.h"
 
 #define DIGITS "0123456789"

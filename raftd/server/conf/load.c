@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/lib/program/flush_output.h"
+#include "raftctl/lib/program/output/flush_output.h"
 #include "raftctl/lib/program/version.h"
 #include "raftd/server/conf/conf_check.h"
 #include "raftd/server/conf/conf_file.h"

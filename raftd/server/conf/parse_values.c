@@ -11,9 +11,9 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/format_units.h"
+#include "raftctl/lib/base/text/format_units.h"
+#include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/base/time_units.h"
-#include "raftctl/lib/base/units.h"
 #include "raftctl/lib/program/options.h"
 #include "raftd/server/conf/conf_mistakes.h"
 #include "raftd/server/os/net.h"

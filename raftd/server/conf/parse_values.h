@@ -5,7 +5,7 @@
 #ifndef RAFTD_SERVER_CONF_PARSE_VALUES_H
 #define RAFTD_SERVER_CONF_PARSE_VALUES_H
 
-#include "raftctl/lib/base/format_units.h"
+#include "raftctl/lib/base/text/format_units.h"
 #include "raftd/server/conf/conf.h"
 
 /* Set the defaults. */

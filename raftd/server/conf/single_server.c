@@ -9,7 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "raftctl/lib/base/shell_quote.h"
+#include "raftctl/lib/base/text/shell_quote.h"
 #include "raftd/server/conf/conf_check.h"
 #include "raftd/server/conf/conf_file.h"
 #include "raftd/server/conf/parse_values.h"

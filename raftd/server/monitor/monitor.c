@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/text_file.h"
 #include "raftd/host/host.h"
 #include "raftd/host/report/health.h"
 #include "raftd/host/report/metrics.h"

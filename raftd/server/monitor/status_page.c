@@ -11,7 +11,7 @@
 #include <time.h>
 
 #include "raftctl/lib/base/address.h"
-#include "raftctl/lib/base/format_units.h"
+#include "raftctl/lib/base/text/format_units.h"
 #include "raftctl/lib/wire/slow_trip.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/monitor/activity_curves.h"

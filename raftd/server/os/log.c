@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftctl/lib/base/utf8.h"
+#include "raftctl/lib/base/text/utf8.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/os/log_thread.h"
 

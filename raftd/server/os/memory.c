@@ -8,7 +8,7 @@
 #include <sys/resource.h>
 #include <sys/sysinfo.h>
 
-#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/text/text_file.h"
 #include "raftd/server/os/control_group.h"
 
 static uint64_t

@@ -17,7 +17,7 @@
 
 #include "raftctl/lib/base/errtext.h"
 #include "raftctl/lib/base/listener_address.h"
-#include "raftctl/lib/base/user_counts.h"
+#include "raftctl/lib/base/shares/user_counts.h"
 #include "raftd/host/host.h"
 
 #define NET_BACKLOG 1024 /* connections that may wait for net_accept() */

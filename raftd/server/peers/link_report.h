@@ -16,7 +16,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raftctl/lib/base/user_counts.h"
+#include "raftctl/lib/base/shares/user_counts.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/net.h"

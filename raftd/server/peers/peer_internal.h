@@ -9,7 +9,7 @@
 #include <event2/event_struct.h>
 #include <sys/queue.h>
 
-#include "raftctl/lib/base/user_counts.h"
+#include "raftctl/lib/base/shares/user_counts.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftd/server/os/output_queue.h"
 #include "raftd/server/peers/link_report.h"

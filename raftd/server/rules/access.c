@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/hmac.h"
-#include "raftctl/lib/base/text_file.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/hex.h"
+#include "raftctl/lib/base/text/text_file.h"
+#include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/records/topic_keys.h"
 #include "raftctl/lib/users/auth_table.h"

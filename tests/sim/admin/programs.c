@@ -19,7 +19,7 @@
 #include <unistd.h>
 
 #include "raftctl/command/commands.h"
-#include "raftctl/lib/client/settings.h"
+#include "raftctl/lib/client/servers/settings.h"
 #include "raftctl/lib/program/child.h"
 #include "raftsnap/snaptool.h"
 #include "tests/sim/admin/sockets.h"

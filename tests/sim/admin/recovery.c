@@ -7,7 +7,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/jsontext.h"
 #include "tests/sim/admin/directories.h"
 #include "tests/sim/admin/groups.h"
 #include "tests/sim/admin/harm.h"

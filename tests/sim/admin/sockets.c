@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/text/hex.h"
 #include "tests/sim/admin/machines/dials.h"
 #include "tests/sim/admin/machines/routes.h"
 

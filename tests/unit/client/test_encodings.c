@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/base/base64.h"
-#include "raftctl/lib/base/hex.h"
-#include "raftctl/lib/base/json_escape.h"
-#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text/base64.h"
+#include "raftctl/lib/base/text/hex.h"
+#include "raftctl/lib/base/text/json_escape.h"
+#include "raftctl/lib/base/text/jsontext.h"
 #include "tests/common/suite.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "raftctl/lib/client/deadline.h"
-#include "raftctl/lib/client/endpoint.h"
+#include "raftctl/lib/client/servers/endpoint.h"
 #include "tests/common/random.h"
 #include "tests/common/suite.h"
 

@@ -3,7 +3,7 @@
  */
 #include <check.h>
 
-#include "raftctl/lib/base/user_counts.h"
+#include "raftctl/lib/base/shares/user_counts.h"
 #include "tests/common/suite.h"
 
 static struct user_counts users;

@@ -4,7 +4,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "raftctl/lib/base/fair_queue.h"
+#include "raftctl/lib/base/shares/fair_queue.h"
 #include "tests/common/suite.h"
 
 #define REQUESTS 2000

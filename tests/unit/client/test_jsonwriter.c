@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/program/jsonwriter.h"
-#include "raftctl/lib/program/output.h"
+#include "raftctl/lib/program/output/jsonwriter.h"
+#include "raftctl/lib/program/output/output.h"
 #include "tests/common/random.h"
 #include "tests/common/suite.h"
 

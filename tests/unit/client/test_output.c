@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/units.h"
-#include "raftctl/lib/program/output.h"
+#include "raftctl/lib/base/text/units.h"
+#include "raftctl/lib/program/output/output.h"
 #include "tests/common/suite.h"
 
 static struct mp_buf b;

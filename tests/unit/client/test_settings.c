@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/lib/client/settings.h"
+#include "raftctl/lib/client/servers/settings.h"
 #include "tests/common/suite.h"
 
 static char dir[32], name[64];

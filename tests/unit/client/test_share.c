@@ -3,7 +3,7 @@
  */
 #include <check.h>
 
-#include "raftctl/lib/base/share.h"
+#include "raftctl/lib/base/shares/share.h"
 #include "tests/common/suite.h"
 
 #define WHOLE 65536

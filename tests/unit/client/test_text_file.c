@@ -9,10 +9,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/base64.h"
-#include "raftctl/lib/base/jsontext.h"
-#include "raftctl/lib/base/text_file.h"
-#include "raftctl/lib/base/utf8.h"
+#include "raftctl/lib/base/text/base64.h"
+#include "raftctl/lib/base/text/jsontext.h"
+#include "raftctl/lib/base/text/text_file.h"
+#include "raftctl/lib/base/text/utf8.h"
 #include "tests/common/suite.h"
 
 static struct errtext et;

@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "raftctl/lib/base/point_in_time.h"
-#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/base/text/point_in_time.h"
+#include "raftctl/lib/base/text/units.h"
 #include "tests/common/suite.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))

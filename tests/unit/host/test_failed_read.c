@@ -4,7 +4,7 @@
 #include <check.h>
 #include <errno.h>
 
-#include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/text/hex.h"
 #include "raftd/host/records/failed_read.h"
 #include "raftd/host/snapshots/state.h"
 #include "tests/common/suite.h"

@@ -3,7 +3,7 @@
  */
 #include <check.h>
 
-#include "raftctl/lib/base/base64.h"
+#include "raftctl/lib/base/text/base64.h"
 #include "raftd/kafka/login/sasl_messages.h"
 #include "tests/common/suite.h"
 

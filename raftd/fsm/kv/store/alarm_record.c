@@ -6,7 +6,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/text/hex.h"
 #include "raftd/fsm/kv/store/key_version.h"
 
 #define PREFIX_LEN (sizeof(ALARM_PREFIX) - 1)

@@ -5,7 +5,7 @@
 #ifndef TESTS_SIM_GATEWAYS_RIGHTS_SEND_REQUEST_H
 #define TESTS_SIM_GATEWAYS_RIGHTS_SEND_REQUEST_H
 
-#include "raftctl/lib/base/base64.h"
+#include "raftctl/lib/base/text/base64.h"
 #include "tests/sim/gateways/rights/rights.h"
 
 #define LEASE_S 3

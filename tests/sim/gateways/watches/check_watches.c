@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <jansson.h>
 
-#include "raftctl/lib/base/base64.h"
+#include "raftctl/lib/base/text/base64.h"
 #include "tests/sim/gateways/watches/watches.h"
 
 #define FAIL(s, ...) world_fail((s)->history->world, "watches: " __VA_ARGS__)
