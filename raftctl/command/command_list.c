@@ -9,6 +9,7 @@
 #include "raftctl/cli/command_form.h"
 #include "raftctl/command/cert/commands.h"
 #include "raftctl/command/commands.h"
+#include "raftctl/command/compact/commands.h"
 #include "raftctl/command/erase/commands.h"
 #include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/jobs/commands.h"

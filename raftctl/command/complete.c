@@ -17,7 +17,7 @@
 
 #include "raftctl/cli/late_options.h"
 #include "raftctl/command/cert/cert_holder.h"
-#include "raftctl/command/members/placement.h"
+#include "raftctl/command/members/groups/placement.h"
 #include "raftctl/command/topics/list_topics.h"
 #include "raftctl/lib/records/job_keys.h"
 #include "raftctl/lib/users/auth_table.h"

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/command/topics/kafka_batch.h"
+#include "raftctl/command/topics/tail/kafka_batch.h"
 #include "raftctl/lib/kafka/topic_settings.h"
 #include "raftctl/lib/program/input/etcd_output.h"
 #include "raftctl/lib/users/auth_table.h"

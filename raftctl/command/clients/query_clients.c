@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "raftctl/cli/many_calls.h"
-#include "raftctl/command/members/placement.h"
+#include "raftctl/command/members/groups/placement.h"
 #include "raftctl/lib/base/event_loop.h"
 #include "raftctl/lib/base/text/jsontext.h"
 

@@ -6,7 +6,7 @@
 #ifndef RAFTCTL_COMMAND_CLIENTS_QUERY_CLIENTS_H
 #define RAFTCTL_COMMAND_CLIENTS_QUERY_CLIENTS_H
 
-#include "raftctl/command/members/query_members.h"
+#include "raftctl/command/members/voters/query_members.h"
 
 struct clients_query {
 	bool wants_connections;

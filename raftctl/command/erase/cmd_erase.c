@@ -10,9 +10,9 @@
 #include "raftctl/command/erase/commands.h"
 #include "raftctl/command/erase/erase_group.h"
 #include "raftctl/command/erase/erase_leftovers.h"
-#include "raftctl/command/inspect/check_erasure.h"
-#include "raftctl/command/inspect/find_problems.h"
-#include "raftctl/command/members/placement.h"
+#include "raftctl/command/inspect/checks/check_erasure.h"
+#include "raftctl/command/inspect/checks/find_problems.h"
+#include "raftctl/command/members/groups/placement.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/text/jsontext.h"
 

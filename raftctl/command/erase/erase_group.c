@@ -8,8 +8,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "raftctl/command/members/placement.h"
-#include "raftctl/command/members/query_members.h"
+#include "raftctl/command/members/groups/placement.h"
+#include "raftctl/command/members/voters/query_members.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/client/client.h"

@@ -9,9 +9,9 @@
 #include <sys/param.h>
 
 #include "raftctl/command/erase/erase_group.h"
-#include "raftctl/command/inspect/find_problems.h"
-#include "raftctl/command/members/placement.h"
-#include "raftctl/command/members/query_members.h"
+#include "raftctl/command/inspect/checks/find_problems.h"
+#include "raftctl/command/members/groups/placement.h"
+#include "raftctl/command/members/voters/query_members.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/text/jsontext.h"
 

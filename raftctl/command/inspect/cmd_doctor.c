@@ -6,17 +6,17 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "raftctl/command/inspect/check_blocks.h"
-#include "raftctl/command/inspect/check_erasure.h"
-#include "raftctl/command/inspect/check_groups.h"
-#include "raftctl/command/inspect/check_links.h"
-#include "raftctl/command/inspect/check_listeners.h"
-#include "raftctl/command/inspect/check_readers.h"
-#include "raftctl/command/inspect/check_rules.h"
-#include "raftctl/command/inspect/check_stores.h"
-#include "raftctl/command/inspect/check_users.h"
+#include "raftctl/command/inspect/checks/check_blocks.h"
+#include "raftctl/command/inspect/checks/check_erasure.h"
+#include "raftctl/command/inspect/checks/check_groups.h"
+#include "raftctl/command/inspect/checks/check_links.h"
+#include "raftctl/command/inspect/checks/check_listeners.h"
+#include "raftctl/command/inspect/checks/check_readers.h"
+#include "raftctl/command/inspect/checks/check_rules.h"
+#include "raftctl/command/inspect/checks/check_stores.h"
+#include "raftctl/command/inspect/checks/check_users.h"
+#include "raftctl/command/inspect/checks/find_problems.h"
 #include "raftctl/command/inspect/commands.h"
-#include "raftctl/command/inspect/find_problems.h"
 #include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/wire/slow_trip.h"
 

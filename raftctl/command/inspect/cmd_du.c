@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "raftctl/command/inspect/commands.h"
-#include "raftctl/command/inspect/count_levels.h"
+#include "raftctl/command/keys/bulk/count_levels.h"
 #include "raftctl/lib/base/text/format_units.h"
 #include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/program/output/fit_terminal.h"

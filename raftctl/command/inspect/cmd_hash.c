@@ -5,11 +5,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/command/inspect/check_groups.h"
+#include "raftctl/command/inspect/checks/check_groups.h"
+#include "raftctl/command/inspect/checks/find_problems.h"
 #include "raftctl/command/inspect/commands.h"
-#include "raftctl/command/inspect/find_problems.h"
-#include "raftctl/command/members/placement.h"
-#include "raftctl/command/members/query_members.h"
+#include "raftctl/command/members/groups/placement.h"
+#include "raftctl/command/members/voters/query_members.h"
 #include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/client/client.h"
 

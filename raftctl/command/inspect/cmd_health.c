@@ -4,7 +4,7 @@
 #include <getopt.h>
 #include <string.h>
 
-#include "raftctl/command/inspect/check_stop.h"
+#include "raftctl/command/inspect/checks/check_stop.h"
 #include "raftctl/command/inspect/commands.h"
 
 static void

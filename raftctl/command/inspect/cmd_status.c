@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <sys/param.h>
 
-#include "raftctl/command/inspect/check_links.h"
+#include "raftctl/command/inspect/checks/check_links.h"
 #include "raftctl/command/inspect/commands.h"
-#include "raftctl/command/members/query_members.h"
+#include "raftctl/command/members/voters/query_members.h"
 #include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/program/output/fit_terminal.h"
 

@@ -24,7 +24,7 @@
 #include "raftctl/command/clients/query_clients.h"
 #include "raftctl/command/clients/rank_clients.h"
 #include "raftctl/command/inspect/commands.h"
-#include "raftctl/command/members/query_members.h"
+#include "raftctl/command/members/voters/query_members.h"
 #include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/program/output/fit_terminal.h"
 

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/command/inspect/check_stop.h"
+#include "raftctl/command/inspect/checks/check_stop.h"
 #include "raftctl/command/inspect/commands.h"
 #include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/base/text/units.h"

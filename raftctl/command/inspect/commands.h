@@ -1,6 +1,6 @@
 /*
- * commands.h - the functions and the options of the commands that inspect and
- * maintain servers.
+ * commands.h - the functions and the options of the commands that inspect
+ * servers.
  */
 #ifndef RAFTCTL_COMMAND_INSPECT_COMMANDS_H
 #define RAFTCTL_COMMAND_INSPECT_COMMANDS_H
@@ -8,8 +8,6 @@
 #include "raftctl/cli/cli.h"
 
 int cmd_status(struct cli *, int, char **);
-int cmd_snapshot(struct cli *, int, char **);
-int cmd_compact(struct cli *, int, char **);
 int cmd_hash(struct cli *, int, char **);
 int cmd_wait(struct cli *, int, char **);
 int cmd_health(struct cli *, int, char **);

@@ -11,7 +11,7 @@
 #include "raftctl/command/jobs/job_commands.h"
 #include "raftctl/command/jobs/job_worker.h"
 #include "raftctl/command/topics/append_entries.h"
-#include "raftctl/command/topics/stream_tail.h"
+#include "raftctl/command/topics/tail/stream_tail.h"
 #include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/base/text/utf8.h"
 

@@ -8,7 +8,7 @@
 #define RAFTCTL_COMMAND_JOBS_JOB_RECORDS_H
 
 #include "raftctl/cli/many_calls.h"
-#include "raftctl/command/keys/list_pages.h"
+#include "raftctl/command/keys/bulk/list_pages.h"
 #include "raftctl/lib/records/job_keys.h"
 
 /*

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "raftctl/cli/many_calls.h"
+#include "raftctl/command/keys/bulk/list_pages.h"
+#include "raftctl/command/keys/bulk/write_in_parts.h"
 #include "raftctl/command/keys/commands.h"
-#include "raftctl/command/keys/list_pages.h"
-#include "raftctl/command/keys/write_in_parts.h"
 #include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/program/output/progress_meter.h"
 #include "raftctl/lib/records/registry.h"

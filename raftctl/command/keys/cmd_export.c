@@ -10,9 +10,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "raftctl/command/keys/bulk/list_pages.h"
 #include "raftctl/command/keys/commands.h"
 #include "raftctl/command/keys/lease_times.h"
-#include "raftctl/command/keys/list_pages.h"
 #include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/program/output/progress_meter.h"
 #include "raftctl/lib/records/registry.h"

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "raftctl/command/keys/bulk/list_pages.h"
 #include "raftctl/command/keys/commands.h"
-#include "raftctl/command/keys/list_pages.h"
 #include "raftctl/lib/base/text/units.h"
 
 const struct program_option cmd_get_options[] = {

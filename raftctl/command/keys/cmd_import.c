@@ -13,9 +13,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "raftctl/command/keys/bulk/import_queue.h"
+#include "raftctl/command/keys/bulk/prune_keys.h"
 #include "raftctl/command/keys/commands.h"
-#include "raftctl/command/keys/import_queue.h"
-#include "raftctl/command/keys/prune_keys.h"
 #include "raftctl/lib/program/input/key_reader.h"
 #include "raftctl/lib/program/output/progress_meter.h"
 #include "raftctl/lib/records/job_keys.h"

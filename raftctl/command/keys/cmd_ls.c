@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/command/keys/bulk/list_pages.h"
 #include "raftctl/command/keys/commands.h"
-#include "raftctl/command/keys/list_pages.h"
 #include "raftctl/lib/base/text/units.h"
 
 const struct program_option cmd_ls_options[] = {

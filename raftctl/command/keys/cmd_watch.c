@@ -9,9 +9,9 @@
 
 #include "raftctl/cli/home_cluster.h"
 #include "raftctl/command/keys/commands.h"
-#include "raftctl/command/keys/position_file.h"
-#include "raftctl/command/keys/watch_batch.h"
-#include "raftctl/command/keys/watch_changes.h"
+#include "raftctl/command/keys/watch/position_file.h"
+#include "raftctl/command/keys/watch/watch_batch.h"
+#include "raftctl/command/keys/watch/watch_changes.h"
 #include "raftctl/lib/base/text/units.h"
 
 const struct program_option cmd_watch_options[] = {

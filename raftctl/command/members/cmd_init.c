@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "raftctl/command/members/commands.h"
-#include "raftctl/command/members/member_list.h"
+#include "raftctl/command/members/voters/member_list.h"
 #include "raftctl/lib/base/text/json_member.h"
 #include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/client/servers/discover.h"

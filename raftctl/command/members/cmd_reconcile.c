@@ -23,11 +23,11 @@
 #include <string.h>
 #include <time.h>
 
-#include "raftctl/command/members/catch_up.h"
-#include "raftctl/command/members/change_members.h"
 #include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/declaration.h"
-#include "raftctl/command/members/group_commands.h"
+#include "raftctl/command/members/groups/group_commands.h"
+#include "raftctl/command/members/voters/catch_up.h"
+#include "raftctl/command/members/voters/change_members.h"
 #include "raftctl/lib/program/output/progress_meter.h"
 
 #define ROUND_MS 50  /* pause between two rounds */

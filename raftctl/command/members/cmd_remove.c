@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "raftctl/command/members/change_members.h"
 #include "raftctl/command/members/commands.h"
-#include "raftctl/command/members/group_commands.h"
+#include "raftctl/command/members/groups/group_commands.h"
+#include "raftctl/command/members/voters/change_members.h"
 
 int
 cmd_remove(struct cli *cli, int argc, char **argv)

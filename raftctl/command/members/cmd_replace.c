@@ -13,10 +13,10 @@
 #include <getopt.h>
 #include <string.h>
 
-#include "raftctl/command/members/change_members.h"
 #include "raftctl/command/members/commands.h"
-#include "raftctl/command/members/group_commands.h"
-#include "raftctl/command/members/plan_voters.h"
+#include "raftctl/command/members/groups/group_commands.h"
+#include "raftctl/command/members/voters/change_members.h"
+#include "raftctl/command/members/voters/plan_voters.h"
 #include "raftctl/lib/base/text/jsontext.h"
 
 #define ULL(n) ((unsigned long long)(n))

@@ -7,7 +7,7 @@
 #ifndef RAFTCTL_COMMAND_MEMBERS_DECLARATION_H
 #define RAFTCTL_COMMAND_MEMBERS_DECLARATION_H
 
-#include "raftctl/command/members/member_list.h"
+#include "raftctl/command/members/voters/member_list.h"
 
 struct declared {
 	uint64_t id, priority;

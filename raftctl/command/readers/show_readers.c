@@ -5,7 +5,7 @@
 
 #include <sys/param.h>
 
-#include "raftctl/command/keys/watch_changes.h"
+#include "raftctl/command/keys/watch/watch_changes.h"
 #include "raftctl/command/readers/merge_rows.h"
 #include "raftctl/command/readers/run_survey.h"
 #include "raftctl/lib/base/array.h"

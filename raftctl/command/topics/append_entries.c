@@ -14,13 +14,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "raftctl/command/keys/bulk/write_in_parts.h"
 #include "raftctl/command/keys/outlast_outage.h"
-#include "raftctl/command/keys/write_in_parts.h"
 #include "raftctl/command/topics/commands.h"
-#include "raftctl/command/topics/kafka_topic.h"
 #include "raftctl/command/topics/replicated_program.h"
-#include "raftctl/command/topics/stream_tail.h"
-#include "raftctl/command/topics/topic_route.h"
+#include "raftctl/command/topics/route/kafka_topic.h"
+#include "raftctl/command/topics/route/topic_route.h"
+#include "raftctl/command/topics/tail/stream_tail.h"
 #include "raftctl/lib/base/array.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/text/text_file.h"

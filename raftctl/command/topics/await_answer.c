@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/command/keys/watch_changes.h"
+#include "raftctl/command/keys/watch/watch_changes.h"
 #include "raftctl/command/topics/replicated_program.h"
 
 /*

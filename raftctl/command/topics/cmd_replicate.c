@@ -10,12 +10,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/command/keys/position_file.h"
-#include "raftctl/command/keys/watch_changes.h"
+#include "raftctl/command/keys/watch/position_file.h"
+#include "raftctl/command/keys/watch/watch_changes.h"
 #include "raftctl/command/process/coprocess.h"
 #include "raftctl/command/topics/commands.h"
 #include "raftctl/command/topics/replicated_program.h"
-#include "raftctl/command/topics/topic_route.h"
+#include "raftctl/command/topics/route/topic_route.h"
 #include "raftctl/lib/program/child.h"
 
 const struct program_option cmd_replicate_options[] = {

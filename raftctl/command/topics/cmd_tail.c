@@ -6,12 +6,12 @@
 #include <string.h>
 
 #include "raftctl/cli/home_cluster.h"
-#include "raftctl/command/keys/position_file.h"
-#include "raftctl/command/keys/topic_position.h"
-#include "raftctl/command/keys/watch_changes.h"
+#include "raftctl/command/keys/watch/position_file.h"
+#include "raftctl/command/keys/watch/topic_position.h"
+#include "raftctl/command/keys/watch/watch_changes.h"
 #include "raftctl/command/topics/commands.h"
-#include "raftctl/command/topics/stream_tail.h"
-#include "raftctl/command/topics/tail_route.h"
+#include "raftctl/command/topics/tail/stream_tail.h"
+#include "raftctl/command/topics/tail/tail_route.h"
 #include "raftctl/lib/base/text/units.h"
 
 const struct program_option cmd_tail_options[] = {

@@ -3,7 +3,7 @@
  */
 #include "raftctl/command/topics/key_topics.h"
 
-#include "raftctl/command/keys/topic_position.h"
+#include "raftctl/command/keys/watch/topic_position.h"
 #include "raftctl/command/topics/replicated_program.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/records/job_keys.h"

@@ -4,7 +4,7 @@
 #ifndef RAFTCTL_COMMAND_USERS_AWAIT_SERVERS_H
 #define RAFTCTL_COMMAND_USERS_AWAIT_SERVERS_H
 
-#include "raftctl/command/members/query_members.h"
+#include "raftctl/command/members/voters/query_members.h"
 
 /* A server has the change once `key` in the result of `method` reaches rev. */
 struct awaited_change {

@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "raftctl/command/inspect/find_problems.h"
+#include "raftctl/command/inspect/checks/find_problems.h"
 #include "tests/sim/admin/backups.h"
 #include "tests/sim/admin/check_groups.h"
 #include "tests/sim/admin/check_replicas.h"

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <zstd.h>
 
-#include "raftctl/command/topics/kafka_batch.h"
+#include "raftctl/command/topics/tail/kafka_batch.h"
 #include "tests/common/suite.h"
 
 /* Two records: key "k" with value "one", and a null value without a key. */
