@@ -453,7 +453,7 @@ UNFUZZED = faults faults/% loadgen loadgen/load raftd/operator raftwal/tool \
 	$(PUBLIC)
 LIBS_FUZZED := $(foreach d,$(filter-out $(UNFUZZED),$(LIBDIRS)),$(call lib_of,$(d)))
 $(foreach s,$(call prog_of,tests/fuzz),$(eval $(call test_rule,tests/fuzz,$(s),$(LIBS_FUZZED) -fsanitize=fuzzer)))
-$(B)/tests/fuzz/fuzz_json_filter: $(call obj_of,raftd/operator/json_filter.c)
+$(B)/tests/fuzz/fuzz_json_filter: $(call obj_of,raftd/operator/api/json_filter.c)
 
 # Only the code that a fuzzer can reach must report its coverage.
 $(foreach d,tests/unit $(TEST_DIRS),$(B)/$(d)/%.o): private COVERAGE =

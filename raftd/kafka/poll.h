@@ -4,8 +4,8 @@
  *
  * The process polls every CLUSTER_POLL_MS only while something changes, or is
  * unfinished.  Otherwise it sleeps: raftd reports new leaders and keys
- * (raftd/host/requests/change_notice.h), and one poll per second asks for the
- * rest, such as the replicas that are in sync.
+ * (raftd/host/requests/watch/change_notice.h), and one poll per second asks for
+ * the rest, such as the replicas that are in sync.
  */
 #ifndef RAFTD_KAFKA_POLL_H
 #define RAFTD_KAFKA_POLL_H

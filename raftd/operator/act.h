@@ -8,7 +8,7 @@
 #define RAFTD_OPERATOR_ACT_H
 
 #include "raftd/operator/cluster.h"
-#include "raftd/operator/plan.h"
+#include "raftd/operator/plan/plan.h"
 
 /*
  * Return 0 or -errno.  If the policy for changes or the disruption budget

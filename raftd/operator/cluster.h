@@ -7,9 +7,9 @@
 #ifndef RAFTD_OPERATOR_CLUSTER_H
 #define RAFTD_OPERATOR_CLUSTER_H
 
-#include "raftd/operator/document.h"
-#include "raftd/operator/kube.h"
-#include "raftd/operator/view.h"
+#include "raftd/operator/api/document.h"
+#include "raftd/operator/api/kube.h"
+#include "raftd/operator/plan/view.h"
 
 #define LABEL_CLUSTER "raftkit.io/cluster"
 /* On claims and pods: "ID", or "ID FOUNDERS UID" for a founder. */

@@ -16,7 +16,7 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/text/text_file.h"
 #include "raftctl/lib/program/child.h"
-#include "raftd/operator/lease.h"
+#include "raftd/operator/api/lease.h"
 #include "raftd/operator/monitor/pages.h"
 #include "raftd/operator/report.h"
 #include "raftd/operator/workers.h"

@@ -5,7 +5,7 @@
 #define RAFTD_OPERATOR_REPORT_H
 
 #include "raftd/operator/cluster.h"
-#include "raftd/operator/plan.h"
+#include "raftd/operator/plan/plan.h"
 
 enum report_kind {
 	REPORT_STEP,	/* the step was taken */

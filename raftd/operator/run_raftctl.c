@@ -11,7 +11,7 @@
 
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/program_files.h"
-#include "raftd/operator/document.h"
+#include "raftd/operator/api/document.h"
 
 #define ARGUMENTS_MAX 48
 #define CANNOT_START 126

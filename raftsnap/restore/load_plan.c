@@ -10,7 +10,7 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/kafka/topic_settings.h"
 #include "raftctl/lib/program/output/progress_meter.h"
-#include "raftd/fsm/stream/streamgaps.h"
+#include "raftd/fsm/stream/state/streamgaps.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
 

@@ -12,7 +12,7 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/output/progress_meter.h"
-#include "raftd/fsm/stream/streamstate.h"
+#include "raftd/fsm/stream/state/streamstate.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/restore/load_room.h"
 

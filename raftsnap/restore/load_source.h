@@ -12,7 +12,7 @@
 #define RAFTSNAP_RESTORE_LOAD_SOURCE_H
 
 #include "raftctl/lib/kafka/topic_calls.h"
-#include "raftd/fsm/stream/streamstate.h"
+#include "raftd/fsm/stream/state/streamstate.h"
 #include "raftsnap/state/state.h"
 
 /* A stream group.  It has no open transactions. */

@@ -10,7 +10,7 @@
 
 #include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/wire/old_levels.h"
-#include "raftd/fsm/stream/streamgaps.h"
+#include "raftd/fsm/stream/state/streamgaps.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/io/backup_groups.h"
 #include "raftsnap/io/read_source.h"

@@ -22,8 +22,8 @@
 #include "raftctl/lib/wire/mp.h"
 
 #include "raftctl/lib/base/time_units.h"
+#include "raftd/fsm/kv/args/txnargs.h"
 #include "raftd/fsm/kv/kv.h"
-#include "raftd/fsm/kv/txnargs.h"
 #include "raftwal/repair/directory_info.h"
 #include "raftwal/tool/print.h"
 #include "raftwal/tool/select_records.h"

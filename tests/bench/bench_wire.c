@@ -12,7 +12,7 @@
 #include <time.h>
 
 #include "raftctl/lib/wire/frame.h"
-#include "raftd/fsm/kv/kvargs.h"
+#include "raftd/fsm/kv/args/kvargs.h"
 
 #define BATCH 100 /* requests per buffer */
 

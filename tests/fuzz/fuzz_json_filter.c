@@ -9,7 +9,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "raftd/operator/json_filter.h"
+#include "raftd/operator/api/json_filter.h"
 
 static const char *const paths[] = {"a.b", "a.a.c", "c", NULL};
 

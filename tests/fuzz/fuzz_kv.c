@@ -13,7 +13,7 @@
 #include <assert.h>
 
 #include "raftctl/lib/wire/guard.h"
-#include "raftd/fsm/kv/kvargs.h"
+#include "raftd/fsm/kv/args/kvargs.h"
 #include "raftd/host/dispatch/repeated_fields.h"
 #include "tests/unit/keys/kvhelp.h"
 

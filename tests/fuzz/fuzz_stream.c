@@ -14,8 +14,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftd/fsm/stream/state/streamstate.h"
 #include "raftd/fsm/stream/streammethods.h"
-#include "raftd/fsm/stream/streamstate.h"
 
 #define COMMANDS_MAX 64
 

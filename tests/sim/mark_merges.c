@@ -3,7 +3,7 @@
  */
 #include "tests/sim/mark_merges.h"
 
-#include "raftd/fsm/stream/streamstate.h"
+#include "raftd/fsm/stream/state/streamstate.h"
 #include "tests/sim/marks.h"
 
 /* Retention, trims and compactions change the first segment; merges do not. */

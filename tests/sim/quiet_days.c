@@ -9,7 +9,7 @@
 #include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftd/host/base/base.h"
-#include "raftd/host/records/erase_records.h"
+#include "raftd/host/records/copies/erase_records.h"
 #include "raftd/host/replicate/replicate.h"
 #include "tests/sim/sim_clients.h"
 #include "tests/sim/sim_server.h"

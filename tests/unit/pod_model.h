@@ -7,7 +7,7 @@
 #ifndef TESTS_UNIT_POD_MODEL_H
 #define TESTS_UNIT_POD_MODEL_H
 
-#include "raftd/operator/plan.h"
+#include "raftd/operator/plan/plan.h"
 
 #define MODEL_GROUPS_MAX 5
 #define MODEL_REMOVED_MAX 512

@@ -11,7 +11,7 @@
  * exists.  A claim is a name that is unique to one attempt.  Its text up to the
  * first blank names the worker.
  *
- * The servers' methods change these keys (raftd/fsm/kv/job_methods.h), but
+ * The servers' methods change these keys (raftd/fsm/kv/jobs/job_methods.h), but
  * clients can also write them directly, as an import does.
  *
  * NOTE: the state machine calls these functions, so their results must never

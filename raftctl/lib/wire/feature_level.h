@@ -35,7 +35,7 @@
 #define FSM_LEVEL_FLOOR_TEXT "16"
 #define FSM_LEVEL_LAST 17    /* highest level that this program knows */
 #define FSM_LEVEL_ACCESS 17  /* the method access.set */
-#define FSM_LEVEL_GAPS 17    /* see raftd/fsm/stream/streamgaps.h */
+#define FSM_LEVEL_GAPS 17    /* see raftd/fsm/stream/state/streamgaps.h */
 #define FSM_LEVEL_EXEMPT 17  /* see stream_is_exempt() */
 #define FSM_LEVEL_KEEP 17    /* option keep_ms of stream.commit */
 #define FSM_LEVEL_KEPT 17    /* option keep_value in a transaction */

@@ -8,8 +8,8 @@
 #ifndef RAFTD_FSM_KV_ALARM_H
 #define RAFTD_FSM_KV_ALARM_H
 
+#include "raftd/fsm/kv/args/kvargs.h"
 #include "raftd/fsm/kv/kv.h"
-#include "raftd/fsm/kv/kvargs.h"
 #include "raftd/fsm/kv/store/alarm_record.h"
 
 #define ALARMS_MAX 256 /* keeps the result of alarm.list short */

@@ -3,7 +3,7 @@
  */
 #include "raftd/fsm/kv/check_guard.h"
 
-#include "raftd/fsm/kv/lock_methods.h"
+#include "raftd/fsm/kv/locks/lock_methods.h"
 
 enum wire_status
 check_guard_auth(

@@ -7,11 +7,11 @@
 
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/kv/entry_ids.h"
-#include "raftd/fsm/kv/job_methods.h"
-#include "raftd/fsm/kv/job_timers.h"
+#include "raftd/fsm/kv/jobs/job_methods.h"
+#include "raftd/fsm/kv/jobs/job_timers.h"
 #include "raftd/fsm/kv/keys_hash.h"
 #include "raftd/fsm/kv/kvlist.h"
-#include "raftd/fsm/kv/lock_methods.h"
+#include "raftd/fsm/kv/locks/lock_methods.h"
 #include "raftd/fsm/kv/txn.h"
 #include "raftd/fsm/write_result.h"
 

@@ -5,7 +5,7 @@
 #ifndef RAFTD_FSM_KV_KEY_METHODS_H
 #define RAFTD_FSM_KV_KEY_METHODS_H
 
-#include "raftd/fsm/kv/kvargs.h"
+#include "raftd/fsm/kv/args/kvargs.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 
 kv_apply_fn keymethods_put, keymethods_delete, keymethods_incr,

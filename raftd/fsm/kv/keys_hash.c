@@ -5,7 +5,7 @@
 
 #include "raftctl/lib/base/text/hex.h"
 #include "raftd/fsm/digest.h"
-#include "raftd/fsm/kv/kvargs.h"
+#include "raftd/fsm/kv/args/kvargs.h"
 #include "raftd/fsm/kv/store/long_queries.h"
 
 enum wire_status

@@ -4,7 +4,7 @@
 #ifndef RAFTD_FSM_KV_KVLIST_H
 #define RAFTD_FSM_KV_KVLIST_H
 
-#include "raftd/fsm/kv/kvargs.h"
+#include "raftd/fsm/kv/args/kvargs.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 #include "raftd/fsm/kv/store/range.h"
 

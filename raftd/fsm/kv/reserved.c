@@ -9,7 +9,7 @@
 #include "raftctl/lib/records/registry.h"
 #include "raftctl/lib/records/replica_set.h"
 #include "raftctl/lib/records/topic_keys.h"
-#include "raftd/fsm/kv/store/tree.h"
+#include "raftd/fsm/kv/memory/tree.h"
 
 #define TOPIC_LEN_MAX 255 /* as in a stream group */
 

@@ -10,7 +10,7 @@
 #ifndef RAFTD_FSM_KV_STATE_SIZE_H
 #define RAFTD_FSM_KV_STATE_SIZE_H
 
-#include "raftd/fsm/kv/kvargs.h"
+#include "raftd/fsm/kv/args/kvargs.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 
 /*

@@ -3,8 +3,8 @@
  */
 #include "raftd/fsm/kv/touches.h"
 
+#include "raftd/fsm/kv/args/txnargs.h"
 #include "raftd/fsm/kv/kv.h"
-#include "raftd/fsm/kv/txnargs.h"
 
 static void
 report_named(const struct fsm_report *r, enum fsm_object object,

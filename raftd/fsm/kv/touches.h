@@ -6,7 +6,7 @@
 #ifndef RAFTD_FSM_KV_TOUCHES_H
 #define RAFTD_FSM_KV_TOUCHES_H
 
-#include "raftd/fsm/kv/kvargs.h"
+#include "raftd/fsm/kv/args/kvargs.h"
 #include "raftd/fsm/report.h"
 
 typedef void touches_fn(const struct kv_args *, const struct fsm_report *);

@@ -9,7 +9,7 @@
 #include "raftctl/lib/records/registry.h"
 #include "raftd/fsm/kv/entry_ids.h"
 #include "raftd/fsm/kv/kvlist.h"
-#include "raftd/fsm/kv/lock_methods.h"
+#include "raftd/fsm/kv/locks/lock_methods.h"
 #include "raftd/fsm/kv/txn_execute.h"
 
 /* ---- the limit on work ------------------------------------------------- */

@@ -42,9 +42,9 @@
 #ifndef RAFTD_FSM_KV_TXN_H
 #define RAFTD_FSM_KV_TXN_H
 
+#include "raftd/fsm/kv/args/txnargs.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 #include "raftd/fsm/kv/txn_execute.h"
-#include "raftd/fsm/kv/txnargs.h"
 
 /*
  * Maximum number of keys that the ranges of a transaction may delete.  Later

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "raftd/fsm/kv/entry_ids.h"
-#include "raftd/fsm/kv/job_methods.h"
+#include "raftd/fsm/kv/jobs/job_methods.h"
 #include "raftd/fsm/kv/kvlist.h"
 
 /* ---- deletion of ranges ------------------------------------------------ */

@@ -7,8 +7,8 @@
 #ifndef RAFTD_FSM_KV_TXN_EXECUTE_H
 #define RAFTD_FSM_KV_TXN_EXECUTE_H
 
+#include "raftd/fsm/kv/args/txnargs.h"
 #include "raftd/fsm/kv/store/kvstore.h"
-#include "raftd/fsm/kv/txnargs.h"
 
 #define TXN_RANGE_BYTES_MAX (4u * WIRE_LIST_BYTES_MAX)
 

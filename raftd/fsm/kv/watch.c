@@ -7,7 +7,7 @@
 #include <sys/param.h>
 
 #include "raftctl/lib/records/registry.h"
-#include "raftd/fsm/kv/kvargs.h"
+#include "raftd/fsm/kv/args/kvargs.h"
 #include "raftd/fsm/kv/kvlist.h"
 #include "raftd/fsm/kv/store/long_queries.h"
 

@@ -7,14 +7,14 @@
 #include <stdlib.h>
 
 #include "raftctl/lib/wire/fixed_tables.h"
+#include "raftd/fsm/stream/state/streamgaps.h"
+#include "raftd/fsm/stream/state/streammerge.h"
+#include "raftd/fsm/stream/state/streamtrim.h"
 #include "raftd/fsm/stream/streamchanges.h"
 #include "raftd/fsm/stream/streamcollect.h"
 #include "raftd/fsm/stream/streamcopy.h"
-#include "raftd/fsm/stream/streamgaps.h"
-#include "raftd/fsm/stream/streammerge.h"
 #include "raftd/fsm/stream/streammethods.h"
 #include "raftd/fsm/stream/streamrestore.h"
-#include "raftd/fsm/stream/streamtrim.h"
 #include "raftd/fsm/write_result.h"
 
 #define PURGE_MS (3600u * 1000) /* how often idle readers are removed */

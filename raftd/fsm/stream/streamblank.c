@@ -7,8 +7,8 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "raftd/fsm/stream/state/streamtrim.h"
 #include "raftd/fsm/stream/streamcopy.h"
-#include "raftd/fsm/stream/streamtrim.h"
 
 /* The head of MessagePack's longest form of bytes, which fits any length. */
 #define BIN32 0xc6

@@ -21,7 +21,7 @@
 #ifndef RAFTD_FSM_STREAM_STREAMBLANK_H
 #define RAFTD_FSM_STREAM_STREAMBLANK_H
 
-#include "raftd/fsm/stream/streamstate.h"
+#include "raftd/fsm/stream/state/streamstate.h"
 
 /* Overwrite the trimmed records in the entries of the first segment. */
 void streamblank_fill(const struct stream_part *, struct mp_buf *entries);

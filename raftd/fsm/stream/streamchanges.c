@@ -13,8 +13,8 @@
  */
 #include "raftd/fsm/stream/streamchanges.h"
 
+#include "raftd/fsm/stream/state/streamstate.h"
 #include "raftd/fsm/stream/streammethods.h"
-#include "raftd/fsm/stream/streamstate.h"
 
 static void
 put_offsets(struct mp_buf *b, const struct stream_part *p)

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 
 #include "raftctl/lib/base/compare.h"
+#include "raftd/fsm/stream/state/streammerge.h"
 #include "raftd/fsm/stream/streamblank.h"
 #include "raftd/fsm/stream/streamcopy.h"
-#include "raftd/fsm/stream/streammerge.h"
 
 /* limit for the optional segments of all partitions together */
 #define OPTIONAL_BYTES (2 * MERGE_WIDE_BYTES)

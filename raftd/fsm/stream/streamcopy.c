@@ -3,8 +3,8 @@
  */
 #include "raftd/fsm/stream/streamcopy.h"
 
+#include "raftd/fsm/stream/state/streammerge.h"
 #include "raftd/fsm/stream/streamblank.h"
-#include "raftd/fsm/stream/streammerge.h"
 #include "raftd/fsm/stream/streammethods.h"
 
 /* ---- places in the log --------------------------------------------------- */

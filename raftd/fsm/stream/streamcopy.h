@@ -3,8 +3,8 @@
  *
  * The log can be deleted only from its start, so one old record would keep all
  * later entries.  The leader therefore writes copies of the oldest segments
- * (raftd/host/records/copy_forward.h).  It uses two entries that clients cannot
- * send:
+ * (raftd/host/records/copies/copy_forward.h).  It uses two entries that clients
+ * cannot send:
  *
  *   stream.seal [index]
  *	Close the segments that begin before this index.  Otherwise an append
@@ -27,7 +27,7 @@
 #ifndef RAFTD_FSM_STREAM_STREAMCOPY_H
 #define RAFTD_FSM_STREAM_STREAMCOPY_H
 
-#include "raftd/fsm/stream/streamstate.h"
+#include "raftd/fsm/stream/state/streamstate.h"
 
 #define STREAM_SEAL "stream.seal"
 #define STREAM_COPY "stream.copy"

@@ -31,9 +31,9 @@
  */
 #include <assert.h>
 
-#include "raftd/fsm/stream/streamgaps.h"
+#include "raftd/fsm/stream/state/streamgaps.h"
+#include "raftd/fsm/stream/state/streamstate.h"
 #include "raftd/fsm/stream/streammethods.h"
-#include "raftd/fsm/stream/streamstate.h"
 
 #define TOPICS_LIMIT 1000	/* maximum number of topics per reply */
 #define READERS_PAGE (1u << 20) /* bytes of readers that end a reply */

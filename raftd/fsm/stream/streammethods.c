@@ -3,7 +3,7 @@
  */
 #include "raftd/fsm/stream/streammethods.h"
 
-#include "raftd/fsm/stream/streamstate.h"
+#include "raftd/fsm/stream/state/streamstate.h"
 
 /* ---- reports and growth ------------------------------------------------ */
 

@@ -5,7 +5,7 @@
 #define RAFTD_FSM_STREAM_STREAMMETHODS_H
 
 #include "raftd/fsm/fsm.h"
-#include "raftd/fsm/stream/streamargs.h"
+#include "raftd/fsm/stream/state/streamargs.h"
 
 /* Apply a command.  `reply` and the error can be NULL. */
 typedef enum wire_status stream_apply_fn(struct fsm *,

@@ -16,7 +16,7 @@
 #ifndef RAFTD_FSM_STREAM_STREAMRESTORE_H
 #define RAFTD_FSM_STREAM_STREAMRESTORE_H
 
-#include "raftd/fsm/stream/streamstate.h"
+#include "raftd/fsm/stream/state/streamstate.h"
 
 /* Refuse a command that does not fit the state of its topic's restore. */
 enum wire_status streamrestore_check(

@@ -11,8 +11,8 @@
  * batches, or 130,000 values.  In a compacted topic, its "stamp" is the
  * replicated time from which retention counts.
  */
+#include "raftd/fsm/stream/state/streamgaps.h"
 #include "raftd/fsm/stream/streamcopy.h"
-#include "raftd/fsm/stream/streamgaps.h"
 #include "raftd/fsm/stream/streammethods.h"
 #include "raftd/fsm/stream/streamrestore.h"
 

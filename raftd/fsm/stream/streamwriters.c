@@ -14,8 +14,8 @@
  * whose producer the partition does not know, with only "first" and possibly
  * "producer".
  */
+#include "raftd/fsm/stream/state/streamstate.h"
 #include "raftd/fsm/stream/streammethods.h"
-#include "raftd/fsm/stream/streamstate.h"
 
 #define PRODUCERS_PAGE 500
 

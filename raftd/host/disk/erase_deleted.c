@@ -25,7 +25,7 @@
 
 #include "raftd/host/disk/search_deletions.h"
 #include "raftd/host/log/log.h"
-#include "raftd/host/records/erase_records.h"
+#include "raftd/host/records/copies/erase_records.h"
 #include "raftd/host/snapshots/snapshots.h"
 #include "raftwal/file/bytes.h"
 #include "raftwal/file/crc32c.h"

@@ -24,7 +24,7 @@
 
 #include "raftd/host/disk/erase_deleted.h"
 #include "raftd/host/records/backup_holds.h"
-#include "raftd/host/records/erase_records.h"
+#include "raftd/host/records/copies/erase_records.h"
 #include "raftd/host/requests/requests.h"
 #include "raftd/host/snapshots/snapshots.h"
 

@@ -5,7 +5,7 @@
 #include "raftd/host/disk/search_deletions.h"
 
 #include "raftd/host/log/log.h"
-#include "raftd/host/records/erase_records.h"
+#include "raftd/host/records/copies/erase_records.h"
 #include "raftd/host/records/records.h"
 
 /* Read at most 20 MB per second, so that the writes are not delayed. */

@@ -10,11 +10,11 @@
 #include "raftd/host/dispatch/method.h"
 #include "raftd/host/dispatch/parked_commands.h"
 #include "raftd/host/group/group.h"
-#include "raftd/host/records/log_scans.h"
+#include "raftd/host/records/reads/log_scans.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/requests/guards.h"
 #include "raftd/host/requests/requests.h"
-#include "raftd/host/requests/watchers.h"
+#include "raftd/host/requests/watch/watchers.h"
 
 /* entries applied per turn, see count_for_turn() */
 #define APPLY_TURN_MIN 128

@@ -24,7 +24,7 @@
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/members/group_members.h"
-#include "raftd/host/records/copy_forward.h"
+#include "raftd/host/records/copies/copy_forward.h"
 #include "raftd/host/records/fetch_entries.h"
 #include "raftd/host/records/records.h"
 #include "raftd/host/replicate/replicate.h"

@@ -6,10 +6,10 @@
 #include "raftd/host/disk/erase_report.h"
 #include "raftd/host/dispatch/found_cluster.h"
 #include "raftd/host/dispatch/group_removal.h"
-#include "raftd/host/records/serve_backup.h"
+#include "raftd/host/records/reads/serve_backup.h"
 #include "raftd/host/report/report.h"
-#include "raftd/host/requests/change_notice.h"
-#include "raftd/host/requests/watchers.h"
+#include "raftd/host/requests/watch/change_notice.h"
+#include "raftd/host/requests/watch/watchers.h"
 #include "raftd/host/snapshots/snapshots.h"
 
 static void

@@ -9,7 +9,7 @@
 
 #include "raftd/host/group/group.h"
 #include "raftd/host/members/link_probes.h"
-#include "raftd/host/records/log_scans.h"
+#include "raftd/host/records/reads/log_scans.h"
 #include "raftd/host/requests/requests.h"
 
 #define PEER_USER (UINT64_C(1) << 63)

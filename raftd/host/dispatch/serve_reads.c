@@ -10,7 +10,7 @@
 #include "raftd/host/dispatch/key_limits.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/host/dispatch/overload.h"
-#include "raftd/host/records/log_scans.h"
+#include "raftd/host/records/reads/log_scans.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/requests/guards.h"
 #include "raftd/host/requests/requests.h"

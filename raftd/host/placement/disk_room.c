@@ -22,7 +22,7 @@
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/placement/placement.h"
-#include "raftd/host/records/erase_records.h"
+#include "raftd/host/records/copies/erase_records.h"
 
 /*
  * A stream group refuses writes with less than four segments and 1/32 of its

@@ -6,7 +6,7 @@
 
 #include <errno.h>
 
-#include "raftd/host/records/erase_records.h"
+#include "raftd/host/records/copies/erase_records.h"
 #include "raftd/host/records/records.h"
 #include "raftd/host/records/retains.h"
 

@@ -25,7 +25,7 @@
 #include "raftd/host/report/report.h"
 #include "raftd/host/report/table_report.h"
 #include "raftd/host/report/tolerated_failures.h"
-#include "raftd/host/requests/watchers.h"
+#include "raftd/host/requests/watch/watchers.h"
 #include "raftd/host/snapshots/state.h"
 
 /* ---- the group --------------------------------------------------------- */

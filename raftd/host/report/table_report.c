@@ -9,7 +9,7 @@
 #include "raftd/fsm/session.h"
 #include "raftd/host/report/metrics_text.h"
 #include "raftd/host/requests/requests.h"
-#include "raftd/host/requests/watchers.h"
+#include "raftd/host/requests/watch/watchers.h"
 
 void
 host_tables(const struct host *h, struct fixed_tables *list)

@@ -3,10 +3,10 @@
  * leads.
  *
  * A stream group decides when a partition needs a run, and applies the result
- * atomically (raftd/fsm/stream/streamclean.c).  The cleaner reads the records
- * and writes the survivors (survivors.h).  It cleans one partition at a time,
- * with one call at a time.  After an error, it abandons the run.  The partition
- * is then unchanged, and a later search finds it again.
+ * atomically (raftd/fsm/stream/state/streamclean.c).  The cleaner reads the
+ * records and writes the survivors (survivors.h).  It cleans one partition at a
+ * time, with one call at a time.  After an error, it abandons the run.  The
+ * partition is then unchanged, and a later search finds it again.
  */
 #ifndef RAFTD_KAFKA_RECORDS_CLEANER_H
 #define RAFTD_KAFKA_RECORDS_CLEANER_H

@@ -19,8 +19,8 @@
  * stream.append through raftd/gateway_common/upstream.c.  The request then
  * takes the path of a put (tests/README.md), but raftd/fsm/stream/stream.c only
  * assigns offsets, and the record stays in the log.  For a consumer, fetch.c
- * sends stream.read.  raftd/host/records/log_scans.c reads the record, which
- * raftwal/archive/index_reader.c finds in the log.
+ * sends stream.read.  raftd/host/records/reads/log_scans.c reads the record,
+ * which raftwal/archive/index_reader.c finds in the log.
  */
 #include <string.h>
 

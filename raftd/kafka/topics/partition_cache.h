@@ -13,7 +13,7 @@
  * The ID of a topic is the revision that created its record.  It never changes,
  * is the same for all partitions, and is higher for a later topic with the same
  * name.  Each write to a stream group carries the ID, so that a late write
- * cannot change a later topic (raftd/fsm/stream/streamids.h).
+ * cannot change a later topic (raftd/fsm/stream/state/streamids.h).
  *
  * The record of a topic is written before the partitions are created in the
  * stream groups.  Before a server handles its first request for a topic, it

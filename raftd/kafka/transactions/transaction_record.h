@@ -16,9 +16,9 @@
  *	raftkit/kafka/transactions/GROUP/NUMBER	"commit ID" or "abort ID"
  *
  * A note is deleted after stream.end has succeeded in its group
- * (raftd/fsm/stream/streamtxn.h).  The record cannot change again until all its
- * notes are deleted.  A group therefore learns the outcome of a transaction
- * before it sees the next one.
+ * (raftd/fsm/stream/state/streamtxn.h).  The record cannot change again until
+ * all its notes are deleted.  A group therefore learns the outcome of a
+ * transaction before it sees the next one.
  *
  * An open transaction also lists its targets: the partitions and consumer
  * groups that the client has added.  A write is checked against this list, and

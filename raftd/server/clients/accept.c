@@ -20,7 +20,7 @@
 
 #include "raftctl/lib/base/shares/user_counts.h"
 #include "raftctl/lib/wire/wire.h"
-#include "raftd/server/clients/connection.h"
+#include "raftd/server/clients/connections/connection.h"
 
 /*
  * Maximum number of busy connections that are waiting to be closed, see

@@ -10,7 +10,7 @@
 #ifndef RAFTD_SERVER_CLIENTS_BACKPRESSURE_H
 #define RAFTD_SERVER_CLIENTS_BACKPRESSURE_H
 
-#include "raftd/server/clients/connection.h"
+#include "raftd/server/clients/connections/connection.h"
 
 /* Return true if the host has no room for more requests of this client. */
 bool backpressure_lacks_room(const struct conn *);

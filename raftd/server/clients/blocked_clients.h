@@ -14,7 +14,7 @@
 #ifndef RAFTD_SERVER_CLIENTS_BLOCKED_CLIENTS_H
 #define RAFTD_SERVER_CLIENTS_BLOCKED_CLIENTS_H
 
-#include "raftd/server/clients/connection.h"
+#include "raftd/server/clients/connections/connection.h"
 
 /* Mark and pause a new connection if it is blocked.  Its name must be known. */
 void blocked_check_new(struct conn *);

@@ -5,7 +5,7 @@
 
 #include "raftctl/lib/base/heap_trim.h"
 #include "raftctl/lib/program/idle_time.h"
-#include "raftd/server/clients/connection.h"
+#include "raftd/server/clients/connections/connection.h"
 
 #define CONNECTION_BYTES 5000 /* measured, with a user and a watch */
 

@@ -9,7 +9,7 @@
 #ifndef RAFTD_SERVER_CLIENTS_EXPLAIN_RIGHTS_H
 #define RAFTD_SERVER_CLIENTS_EXPLAIN_RIGHTS_H
 
-#include "raftd/server/clients/connection.h"
+#include "raftd/server/clients/connections/connection.h"
 
 void explain_own_rights(struct conn *, const struct frame *);
 void explain_decision(struct conn *, const struct frame *);

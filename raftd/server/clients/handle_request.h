@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-#include "raftd/server/clients/connection.h"
+#include "raftd/server/clients/connections/connection.h"
 
 /* Find the name of a new client, and apply the blocks before it is read. */
 void conn_admit(struct conn *);

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/fsm/kv/txnargs.h"
+#include "raftd/fsm/kv/args/txnargs.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/server/clients/log_requests.h"
 

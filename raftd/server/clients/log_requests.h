@@ -4,7 +4,7 @@
 #ifndef RAFTD_SERVER_CLIENTS_LOG_REQUESTS_H
 #define RAFTD_SERVER_CLIENTS_LOG_REQUESTS_H
 
-#include "raftd/server/clients/connection.h"
+#include "raftd/server/clients/connections/connection.h"
 
 #define LOG_SENDER_MAX 400
 

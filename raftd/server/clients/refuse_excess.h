@@ -13,7 +13,7 @@
 #ifndef RAFTD_SERVER_CLIENTS_REFUSE_EXCESS_H
 #define RAFTD_SERVER_CLIENTS_REFUSE_EXCESS_H
 
-#include "raftd/server/clients/connection.h"
+#include "raftd/server/clients/connections/connection.h"
 
 /* Limit the connection's queue if this error refuses a queued write. */
 void excess_note_error(struct conn *, const struct host_reply *);

@@ -4,7 +4,7 @@
 #include "raftd/server/clients/service_tables.h"
 
 #include "raftd/server/clients/accept.h"
-#include "raftd/server/clients/connection.h"
+#include "raftd/server/clients/connections/connection.h"
 
 void
 service_add_tables(const struct service *s, struct fixed_tables *list)

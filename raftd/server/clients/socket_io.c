@@ -18,7 +18,7 @@
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/clients/backpressure.h"
 #include "raftd/server/clients/blocked_clients.h"
-#include "raftd/server/clients/connection.h"
+#include "raftd/server/clients/connections/connection.h"
 #include "raftd/server/clients/handle_request.h"
 #include "raftd/server/clients/log_requests.h"
 #include "raftd/server/clients/refuse_excess.h"

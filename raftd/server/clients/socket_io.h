@@ -8,7 +8,7 @@
 
 #include <event2/util.h>
 
-#include "raftd/server/clients/connection.h"
+#include "raftd/server/clients/connections/connection.h"
 
 /* Handle the events read_ev and write_ev.  `arg` is the struct conn. */
 void conn_read_cb(evutil_socket_t fd, short what, void *arg);

@@ -154,7 +154,7 @@ repeated_after() { # FILE
 is "a change of a page repeats no test" "$(repeated_after man/raftd.8)" ""
 is "a change of a test repeats that test" \
     "$(repeated_after tests/cluster/etcd/test_etcd.sh)" etcd
-commit raftd/operator/plan.c
+commit raftd/operator/plan/plan.c
 is "each change since a result counts" "$(repeated_after man/raftd.8)" pods
 is "a change of the base library repeats all" \
     "$(repeated_after raftctl/lib/base/text.c)" "backup etcd kafka pods"

@@ -55,7 +55,7 @@ planted() { # NAME FILE TEST
 	    "*FAILED  $3 *repeat: SEED=1 .ci/step long $3*"
 	rm "$2"
 }
-planted "the operator" raftd/operator/plan.c \
+planted "the operator" raftd/operator/plan/plan.c \
     tests/cluster/kubernetes/test_operator.sh
 planted "a runbook" man/raftkit-recovery.7 \
     tests/cluster/runbooks/test_runbooks.sh

@@ -12,7 +12,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "raftd/fsm/stream/streamstate.h"
+#include "raftd/fsm/stream/state/streamstate.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/io/backup_writer.h"
 #include "raftsnap/io/output.h"

@@ -3,7 +3,7 @@
  */
 #define MEM_FILES_MAX 1024
 
-#include "raftd/host/records/log_sizes.h"
+#include "raftd/host/records/copies/log_sizes.h"
 #include "raftd/host/records/records.h"
 #include "raftd/host/records/retain_log.h"
 #include "raftd/host/snapshots/state.h"

@@ -5,7 +5,7 @@
 #define MEM_FILES_MAX 2048
 
 #include "raftd/host/disk/erase_report.h"
-#include "raftd/host/records/erase_records.h"
+#include "raftd/host/records/copies/erase_records.h"
 #include "raftd/host/snapshots/state.h"
 #include "tests/common/suite.h"
 #include "tests/unit/host/cleanhelp.h"

@@ -5,7 +5,7 @@
 #include <errno.h>
 
 #include "raftctl/lib/base/text/hex.h"
-#include "raftd/host/records/failed_read.h"
+#include "raftd/host/records/reads/failed_read.h"
 #include "raftd/host/snapshots/state.h"
 #include "tests/common/suite.h"
 #include "tests/unit/host/requesthelp.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "raftd/host/base/base.h"
-#include "raftd/host/records/scan_hints.h"
+#include "raftd/host/records/reads/scan_hints.h"
 #include "raftwal/archive/index_file.h"
 #include "tests/common/suite.h"
 #include "tests/crash/memserver.h"

@@ -8,7 +8,7 @@
 
 #include "raftctl/lib/wire/shared_reads.h"
 #include "raftd/host/base/base.h"
-#include "raftd/host/records/log_scans.h"
+#include "raftd/host/records/reads/log_scans.h"
 #include "raftwal/file/crc32c.h"
 #include "tests/common/suite.h"
 #include "tests/crash/memserver.h"

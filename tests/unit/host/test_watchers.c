@@ -9,7 +9,7 @@
 
 #include "raftctl/lib/wire/frame.h"
 #include "raftd/host/requests/requests.h"
-#include "raftd/host/requests/watchers.h"
+#include "raftd/host/requests/watch/watchers.h"
 #include "tests/common/suite.h"
 
 #define CHANGES_MAX 64

@@ -5,7 +5,7 @@
  * Two different writes with one request ID look alike if the fingerprint omits
  * their difference.  The second one is then not applied, but reports success.
  */
-#include "raftd/fsm/kv/kvargs.h"
+#include "raftd/fsm/kv/args/kvargs.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvhelp.h"
 #include "tests/unit/keys/kvtext.h"

@@ -6,7 +6,7 @@
 #include <stdarg.h>
 
 #include "raftctl/lib/wire/old_levels.h"
-#include "raftd/fsm/kv/job_methods.h"
+#include "raftd/fsm/kv/jobs/job_methods.h"
 #include "tests/common/random.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvhelp.h"

@@ -14,7 +14,7 @@
 #include "raftd/fsm/kv/store/level.h"
 #include "raftd/fsm/kv/store/restored_cluster.h"
 #include "raftd/fsm/kv/txn.h"
-#include "raftd/fsm/stream/streamargs.h"
+#include "raftd/fsm/stream/state/streamargs.h"
 #include "raftd/fsm/stream/streammethods.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvrun.h"

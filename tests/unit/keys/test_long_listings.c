@@ -5,8 +5,8 @@
 #include <check.h>
 #include <stdarg.h>
 
+#include "raftd/fsm/kv/args/txnargs.h"
 #include "raftd/fsm/kv/store/level.h"
-#include "raftd/fsm/kv/txnargs.h"
 #include "raftd/host/requests/reply.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvhelp.h"

@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftd/fsm/kv/store/ring.h"
-#include "raftd/fsm/kv/store/slab.h"
+#include "raftd/fsm/kv/memory/ring.h"
+#include "raftd/fsm/kv/memory/slab.h"
 #include "tests/common/random.h"
 #include "tests/common/suite.h"
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/fsm/kv/store/tree.h"
+#include "raftd/fsm/kv/memory/tree.h"
 #include "tests/common/random.h"
 #include "tests/common/suite.h"
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/operator/document.h"
+#include "raftd/operator/api/document.h"
 #include "tests/common/suite.h"
 
 /* Parse JSON that has ' in place of ". */

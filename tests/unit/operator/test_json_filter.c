@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/operator/json_filter.h"
+#include "raftd/operator/api/json_filter.h"
 #include "tests/common/suite.h"
 
 #define MALLOC_BYTES 16 /* overhead of each allocation */

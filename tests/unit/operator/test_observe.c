@@ -11,7 +11,7 @@
 
 #include "raftctl/lib/wire/feature_level.h"
 #include "raftd/operator/observe.h"
-#include "raftd/operator/plan.h"
+#include "raftd/operator/plan/plan.h"
 #include "raftd/operator/run_raftctl.h"
 #include "raftd/operator/storage/survivors.h"
 #include "tests/common/suite.h"

@@ -22,7 +22,7 @@
 #include "raftd/core/raft.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/server/clients/accept.h"
-#include "raftd/server/clients/connection.h"
+#include "raftd/server/clients/connections/connection.h"
 #include "raftd/server/clients/refuse_excess.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/clients/socket_io.h"

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/fsm/stream/streamstate.h"
+#include "raftd/fsm/stream/state/streamstate.h"
 
 #define ENTRIES_MAX 4096
 

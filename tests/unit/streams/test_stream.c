@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "raftctl/lib/wire/old_levels.h"
+#include "raftd/fsm/stream/state/streamstate.h"
 #include "raftd/fsm/stream/stream.h"
-#include "raftd/fsm/stream/streamstate.h"
 #include "tests/common/suite.h"
 
 #define ENTRIES_MAX 4096

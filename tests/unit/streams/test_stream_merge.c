@@ -5,9 +5,9 @@
 #include <errno.h>
 
 #include "raftctl/lib/wire/old_levels.h"
+#include "raftd/fsm/stream/state/streammerge.h"
 #include "raftd/fsm/stream/streamcollect.h"
 #include "raftd/fsm/stream/streamcopy.h"
-#include "raftd/fsm/stream/streammerge.h"
 #include "tests/common/suite.h"
 #include "tests/unit/streams/streamhelp.h"
 

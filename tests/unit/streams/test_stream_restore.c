@@ -2,7 +2,7 @@
  * test_stream_restore.c - hidden topics that a restore fills.
  */
 #include "raftctl/lib/wire/old_levels.h"
-#include "raftd/fsm/stream/streamgaps.h"
+#include "raftd/fsm/stream/state/streamgaps.h"
 #include "raftd/fsm/stream/streammethods.h"
 #include "tests/common/suite.h"
 #include "tests/unit/streams/streamhelp.h"

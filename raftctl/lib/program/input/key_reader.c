@@ -244,7 +244,8 @@ read_lease(struct key_reader *r, struct input_key *k, json_t *j)
 	k->had_lease = had_lease(j);
 	k->is_skipped = k->had_lease && r->skips_leased;
 	/* With a lease, a claim would look like a running job.  Without one,
-	 * the servers turn it into a delay, see raftd/fsm/kv/job_methods.h. */
+	 * the servers turn it into a delay, see
+	 * raftd/fsm/kv/jobs/job_methods.h. */
 	if (!k->had_lease || r->skips_leased || r->makes_permanent ||
 	    is_claim_or_delay(k->key))
 		return 0;

@@ -9,7 +9,7 @@
 #ifndef RAFTD_FSM_KV_BLOCKS_ACCESS_METHOD_H
 #define RAFTD_FSM_KV_BLOCKS_ACCESS_METHOD_H
 
-#include "raftd/fsm/kv/kvargs.h"
+#include "raftd/fsm/kv/args/kvargs.h"
 
 /* Read the text into kv_args.value. */
 extern const struct kv_parser accessmethod_parser;

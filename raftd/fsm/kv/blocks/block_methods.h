@@ -8,7 +8,7 @@
 #ifndef RAFTD_FSM_KV_BLOCKS_BLOCK_METHODS_H
 #define RAFTD_FSM_KV_BLOCKS_BLOCK_METHODS_H
 
-#include "raftd/fsm/kv/kvargs.h"
+#include "raftd/fsm/kv/args/kvargs.h"
 
 /* Read a client into kv_args.key, and milliseconds into kv_args.number. */
 extern const struct kv_parser blockmethods_parser;

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "raftctl/lib/base/text/hex.h"
-#include "raftd/fsm/kv/store/key_version.h"
+#include "raftd/fsm/kv/memory/key_version.h"
 
 #define PREFIX_LEN (sizeof(ALARM_PREFIX) - 1)
 

@@ -11,7 +11,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "raftd/fsm/kv/store/tree.h"
+#include "raftd/fsm/kv/memory/tree.h"
 
 #define CELLS (DELETIONS_ROWS * DELETIONS_COLUMNS)
 /* A stem has a branch for each next byte, and one for itself. */

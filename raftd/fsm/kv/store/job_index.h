@@ -15,7 +15,7 @@
 
 #include <bsd/sys/tree.h>
 
-#include "raftd/fsm/kv/store/tree.h"
+#include "raftd/fsm/kv/memory/tree.h"
 
 enum job_state {
 	JOB_IS_WAITING, /* no `taken` key; listed in job_index.waiting */

@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "raftctl/lib/wire/mp.h"
-#include "raftd/fsm/kv/store/key_version.h"
+#include "raftd/fsm/kv/memory/key_version.h"
 #include "raftd/fsm/kvform_write.h"
 
 static inline uint16_t

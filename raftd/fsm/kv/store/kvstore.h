@@ -132,13 +132,13 @@
 
 #include "raftd/fsm/fsm.h"
 #include "raftd/fsm/kv/kv.h"
+#include "raftd/fsm/kv/memory/ring.h"
+#include "raftd/fsm/kv/memory/slab.h"
+#include "raftd/fsm/kv/memory/tree.h"
 #include "raftd/fsm/kv/store/deletions.h"
 #include "raftd/fsm/kv/store/job_index.h"
 #include "raftd/fsm/kv/store/lock.h"
 #include "raftd/fsm/kv/store/paused_entry.h"
-#include "raftd/fsm/kv/store/ring.h"
-#include "raftd/fsm/kv/store/slab.h"
-#include "raftd/fsm/kv/store/tree.h"
 #include "raftd/fsm/old_rules.h"
 #include "raftd/fsm/session.h"
 

@@ -53,7 +53,7 @@
 #include <bsd/sys/tree.h>
 
 #include "raftd/fsm/fsm.h"
-#include "raftd/fsm/kv/store/key_version.h"
+#include "raftd/fsm/kv/memory/key_version.h"
 
 #define LEASE_COUNT_MAX (1u << 20)
 #define LEASE_RESERVE 65536 /* size of each reserve */
