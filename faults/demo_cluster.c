@@ -14,8 +14,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "faults/fault.h"
-#include "faults/spawn.h"
+#include "faults/kinds/fault.h"
+#include "faults/lab/spawn.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/program_files.h"
 

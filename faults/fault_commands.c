@@ -11,11 +11,11 @@
 #include <unistd.h>
 
 #include "faults/child_work.h"
-#include "faults/fault.h"
-#include "faults/leader_word.h"
+#include "faults/kinds/fault.h"
+#include "faults/lab/leader_word.h"
+#include "faults/lab/spawn.h"
 #include "faults/plan.h"
 #include "faults/repro.h"
-#include "faults/spawn.h"
 #include "faults/timed_faults.h"
 #include "raftctl/lib/base/text/text_file.h"
 #include "raftctl/lib/base/text/units.h"

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "faults/lab.h"
+#include "faults/lab/lab.h"
 #include "faults/plan.h"
 #include "raftctl/lib/base/splitmix.h"
 #include "raftctl/lib/base/text/units.h"

@@ -14,7 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "faults/leader_word.h"
+#include "faults/lab/leader_word.h"
 #include "raftctl/lib/base/clock.h"
 
 /*

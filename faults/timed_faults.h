@@ -6,7 +6,7 @@
 #ifndef FAULTS_TIMED_FAULTS_H
 #define FAULTS_TIMED_FAULTS_H
 
-#include "faults/fault.h"
+#include "faults/kinds/fault.h"
 #include "faults/plan.h"
 
 /*

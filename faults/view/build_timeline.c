@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "faults/lab.h"
+#include "faults/lab/lab.h"
 #include "faults/view/lab_actions.h"
 #include "faults/view/lab_logs.h"
 #include "raftctl/lib/base/clock.h"

@@ -9,7 +9,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "faults/lab.h"
+#include "faults/lab/lab.h"
 #include "faults/view/lab_actions.h"
 
 struct logs_file {

@@ -15,7 +15,7 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#include "faults/leader_word.h"
+#include "faults/lab/leader_word.h"
 #include "faults/view/lab_logs.h"
 #include "faults/view/print_timeline.h"
 #include "raftctl/lib/base/text/point_in_time.h"

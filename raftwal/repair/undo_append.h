@@ -2,9 +2,9 @@
  * undo_append.h - undo an append that a repair has not completed.
  *
  * In a stream group, a part of such an append hides intact records: see
- * raftwal/tool/stranded.h.  The append therefore begins a new segment, and a
- * file names this segment until all entries are durable.  A start or a repair
- * that finds the file first deletes the new segments.
+ * raftwal/tool/replica/stranded.h.  The append therefore begins a new segment,
+ * and a file names this segment until all entries are durable.  A start or a
+ * repair that finds the file first deletes the new segments.
  *
  * A release that does not know the file may have used those segments since.
  * The file is therefore valid only until the next start or recovery.

@@ -10,8 +10,8 @@
 
 #include "raftctl/lib/program/output/progress_meter.h"
 #include "raftwal/archive/archive_view.h"
-#include "raftwal/tool/check_directory.h"
-#include "raftwal/tool/print.h"
+#include "raftwal/tool/replica/check_directory.h"
+#include "raftwal/tool/show/print.h"
 #include "raftwal/tool/skipped.h"
 #include "raftwal/tool/waltool.h"
 

@@ -19,8 +19,8 @@
 #include "raftwal/directory/identity.h"
 #include "raftwal/open/data_directory.h"
 #include "raftwal/repair/compact.h"
-#include "raftwal/tool/print.h"
 #include "raftwal/tool/remote.h"
+#include "raftwal/tool/show/print.h"
 #include "raftwal/tool/waltool.h"
 
 #define SNAPS_MAX 64

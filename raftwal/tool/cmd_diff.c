@@ -14,7 +14,7 @@
 
 #include "raftctl/lib/program/output/progress_meter.h"
 #include "raftwal/repair/directory_info.h"
-#include "raftwal/tool/print.h"
+#include "raftwal/tool/show/print.h"
 #include "raftwal/tool/skipped.h"
 #include "raftwal/tool/waltool.h"
 

@@ -25,8 +25,8 @@
 #include "raftd/fsm/kv/args/txnargs.h"
 #include "raftd/fsm/kv/kv.h"
 #include "raftwal/repair/directory_info.h"
-#include "raftwal/tool/print.h"
-#include "raftwal/tool/select_records.h"
+#include "raftwal/tool/show/print.h"
+#include "raftwal/tool/show/select_records.h"
 #include "raftwal/tool/skipped.h"
 #include "raftwal/tool/waltool.h"
 

@@ -17,9 +17,9 @@
 #include "raftctl/lib/program/replica_dirs.h"
 #include "raftwal/repair/recover.h"
 #include "raftwal/repair/undo_append.h"
-#include "raftwal/tool/print.h"
-#include "raftwal/tool/recover_room.h"
-#include "raftwal/tool/stream_replica.h"
+#include "raftwal/tool/replica/recover_room.h"
+#include "raftwal/tool/replica/stream_replica.h"
+#include "raftwal/tool/show/print.h"
 #include "raftwal/tool/waltool.h"
 
 #define NOT_SEEN                                                        \

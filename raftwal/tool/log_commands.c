@@ -16,10 +16,10 @@
 #include "raftwal/log/scan.h"
 #include "raftwal/repair/directory_info.h"
 #include "raftwal/repair/walk.h"
-#include "raftwal/tool/check_directory.h"
-#include "raftwal/tool/print.h"
-#include "raftwal/tool/record_table.h"
-#include "raftwal/tool/select_records.h"
+#include "raftwal/tool/replica/check_directory.h"
+#include "raftwal/tool/show/print.h"
+#include "raftwal/tool/show/record_table.h"
+#include "raftwal/tool/show/select_records.h"
 #include "raftwal/tool/waltool.h"
 
 #define POLL_NS 100000000L

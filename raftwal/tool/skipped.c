@@ -6,7 +6,7 @@
 #include <inttypes.h>
 
 #include "raftwal/archive/archive_view.h"
-#include "raftwal/tool/print.h"
+#include "raftwal/tool/show/print.h"
 
 static void
 add_part(const struct tool *t, json_t *list, const char *name, const char *text)

@@ -23,7 +23,7 @@
 #include "raftwal/directory/identity.h"
 #include "raftwal/file/owner.h"
 #include "raftwal/open/data_directory.h"
-#include "raftwal/tool/print.h"
+#include "raftwal/tool/show/print.h"
 
 #define TAIL_COUNT 10
 

@@ -10,8 +10,8 @@
 #include "raftctl/lib/program/command_table.h"
 #include "raftctl/lib/program/output/output.h"
 #include "raftwal/file/disk.h"
-#include "raftwal/tool/record_clock.h"
-#include "raftwal/tool/show.h"
+#include "raftwal/tool/show/record_clock.h"
+#include "raftwal/tool/show/show.h"
 
 /* The options that a command accepts, as bits. */
 enum tool_option {

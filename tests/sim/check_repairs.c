@@ -9,8 +9,8 @@
 #include "raftwal/archive/stream_log.h"
 #include "raftwal/directory/identity.h"
 #include "raftwal/log/scan.h"
-#include "raftwal/tool/repair_archive.h"
-#include "raftwal/tool/stream_replica.h"
+#include "raftwal/tool/replica/repair_archive.h"
+#include "raftwal/tool/replica/stream_replica.h"
 #include "tests/sim/alloc.h"
 #include "tests/sim/marks.h"
 

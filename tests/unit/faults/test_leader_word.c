@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "faults/leader_word.h"
+#include "faults/lab/leader_word.h"
 #include "tests/common/suite.h"
 
 /* A report of a server in this term that knows this leader, or 0. */

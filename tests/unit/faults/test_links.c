@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "faults/links.h"
+#include "faults/lab/links.h"
 #include "tests/common/suite.h"
 
 static struct links l;

@@ -8,7 +8,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "faults/lab.h"
+#include "faults/lab/lab.h"
 #include "tests/common/suite.h"
 
 START_TEST(test_pid_and_start_time_must_match)
