@@ -10,8 +10,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/address.h"
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/text/address.h"
 #include "raftctl/lib/base/text/text_file.h"
 #include "raftctl/lib/base/text/units.h"
 

@@ -17,8 +17,8 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/address.h"
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/text/address.h"
 #include "raftctl/lib/program/version.h"
 #include "raftctl/lib/wire/shared_reads.h"
 #include "raftctl/lib/wire/wire.h"

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/base/address.h"
 #include "raftctl/lib/base/listener_address.h"
+#include "raftctl/lib/base/text/address.h"
 #include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/etcd/etcd_kv.h"
 #include "raftd/gateway/gateway.h"

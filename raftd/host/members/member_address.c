@@ -18,7 +18,7 @@
  */
 #include <string.h>
 
-#include "raftctl/lib/base/address.h"
+#include "raftctl/lib/base/text/address.h"
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/members/group_members.h"

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/base/address.h"
+#include "raftctl/lib/base/text/address.h"
 #include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/client/client.h"
 #include "raftd/gateway_common/reply.h"

@@ -15,7 +15,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/address.h"
+#include "raftctl/lib/base/text/address.h"
 #include "raftctl/lib/base/time_units.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/core/raft.h"

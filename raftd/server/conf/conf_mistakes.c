@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/address.h"
+#include "raftctl/lib/base/text/address.h"
 #include "raftctl/lib/base/text/setting_lines.h"
 #include "raftd/server/os/net.h"
 

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/lib/base/address.h"
+#include "raftctl/lib/base/text/address.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/tcp_listener.h"
 #include "raftd/server/peers/resolve_host.h"

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "raftctl/lib/base/address.h"
+#include "raftctl/lib/base/text/address.h"
 #include "raftctl/lib/base/text/format_units.h"
 #include "raftctl/lib/wire/slow_trip.h"
 #include "raftctl/lib/wire/wire.h"

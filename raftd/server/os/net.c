@@ -15,8 +15,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "raftctl/lib/base/address.h"
 #include "raftctl/lib/base/spare_socket.h"
+#include "raftctl/lib/base/text/address.h"
 #include "raftctl/lib/base/wait_for_kernel.h"
 #include "raftd/server/os/tcp_listener.h"
 #include "raftd/server/os/unix_listener.h"

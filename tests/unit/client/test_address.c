@@ -4,7 +4,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "raftctl/lib/base/address.h"
+#include "raftctl/lib/base/text/address.h"
 #include "tests/common/suite.h"
 
 #define COUNT(array) ((int)(sizeof(array) / sizeof((array)[0])))

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "raftctl/lib/base/address.h"
+#include "raftctl/lib/base/text/address.h"
 
 static json_t *
 get_listeners(const struct member_answer_row *row)

@@ -18,8 +18,8 @@
 
 #include "raftctl/cli/many_calls.h"
 #include "raftctl/command/members/commands.h"
-#include "raftctl/lib/base/address.h"
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/text/address.h"
 #include "raftctl/lib/base/text/jsontext.h"
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/client/servers/discover.h"

@@ -15,7 +15,7 @@
 #include <string.h>
 #include <sys/un.h>
 
-#include "raftctl/lib/base/address.h"
+#include "raftctl/lib/base/text/address.h"
 #include "raftctl/lib/base/text/units.h"
 #include "raftctl/lib/base/thread.h"
 #include "raftctl/lib/client/servers/discover.h"

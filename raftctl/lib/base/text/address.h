@@ -3,8 +3,8 @@
  *
  *	unix:/path	/path	host:port	[::1]:port
  */
-#ifndef RAFTCTL_LIB_BASE_ADDRESS_H
-#define RAFTCTL_LIB_BASE_ADDRESS_H
+#ifndef RAFTCTL_LIB_BASE_TEXT_ADDRESS_H
+#define RAFTCTL_LIB_BASE_TEXT_ADDRESS_H
 
 #include <stddef.h>
 #include <stdint.h>

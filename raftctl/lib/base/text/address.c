@@ -1,7 +1,7 @@
 /*
  * address.c - parse the text of a socket's address.
  */
-#include "raftctl/lib/base/address.h"
+#include "raftctl/lib/base/text/address.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
