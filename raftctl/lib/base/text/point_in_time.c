@@ -51,6 +51,9 @@ parse_zone(const char *s, time_t *east)
 	if (strcasecmp(s, "Z") != 0 && strcasecmp(s, "UTC") != 0 &&
 	    ((s = strptime(s, "%z", &tm)) == NULL || *s != '\0'))
 		return -EINVAL;
+	/* strptime() accepts up to 99 hours. */
+	if (labs(tm.tm_gmtoff) >= 24L * 3600)
+		return -EINVAL;
 	*east = tm.tm_gmtoff;
 	return 0;
 }
