@@ -21,8 +21,10 @@ struct transaction_list {
 	bool has_states, has_state[SURVEY_STATES];
 	int64_t *producer; /* sorted */
 	size_t producers;
-	int64_t duration_ms;	 /* negative: none */
-	struct pattern *pattern; /* or NULL */
+	int64_t duration_ms; /* negative: none */
+	/* NULL without a filter.  `wide` is for IDs beyond ASCII, and is also
+	 * NULL if the Unicode classes make it too large. */
+	struct pattern *pattern, *wide;
 	/* elements of the response: */
 	struct mp_buf unknown_states, listed;
 	uint32_t unknown_count, count;
@@ -81,11 +83,14 @@ static bool
 matches_pattern(struct request *r, struct mp_span id)
 {
 	const struct transaction_list *l = r->state;
+	const struct pattern *p = l->pattern;
 
-	if (l->pattern == NULL)
+	if (p == NULL)
 		return true;
-	if (pattern_match_steps(l->pattern, id.len) <= STEPS_PER_ID_MAX)
-		return pattern_matches(l->pattern, id.p, id.len);
+	for (size_t i = 0; i < id.len; i++)
+		p = id.p[i] < 0x80 ? p : l->wide;
+	if (p != NULL && pattern_match_steps(p, id.len) <= STEPS_PER_ID_MAX)
+		return pattern_matches(p, id.p, id.len);
 	r->error = KAFKA_INVALID_PATTERN;
 	return false;
 }
@@ -176,6 +181,9 @@ list_transactions_start(struct request *r)
 		return;
 	if (pattern.len > 0)
 		l->pattern =
+		    pattern_new(pattern.p, pattern.len, PATTERN_ASCII, why);
+	if (l->pattern != NULL)
+		l->wide =
 		    pattern_new(pattern.p, pattern.len, PATTERN_UTF8, why);
 	if (pattern.len > 0 && l->pattern == NULL)
 		r->error = KAFKA_INVALID_PATTERN;
@@ -212,6 +220,7 @@ list_transactions_release(struct request *r)
 	survey_release(&l->survey);
 	free(l->producer);
 	pattern_free(l->pattern);
+	pattern_free(l->wide);
 	mp_buf_release(&l->unknown_states);
 	mp_buf_release(&l->listed);
 	free(l);

@@ -400,6 +400,10 @@ def filters():
     check(ids(duration=3600000), [])
     check([ids(pattern=p) for p in (r"\w+-i.*", "filter", "x|.*busy", "")],
           [["idle"], [], ["busy"], ["busy", "idle"]])
+    check(ids(pattern=r"\pL{1,20}-idle"), ["idle"])
+    Producer("filter-\u00e9")
+    check(ids(pattern="filter-."), ["\u00e9"])
+    expect(idle.call("ListTransactions", pattern=r"\pL{1,20}"), error=PATTERN)
     Producer("filter-" + "a" * 60)
     check(ids(pattern=r"filter-(a+)+\d"), [])
     for pattern in "(", "(?!x).*", "(abcdefghij){1000}":
