@@ -600,7 +600,11 @@ queue_lines(struct append *a, bool at_end)
 		return a->only_checks ? 0 : refuse_line(a, &e);
 	}
 	if (status < 0 && at_end && p < end) {
-		status = queue_line(a, p, (size_t)(end - p));
+		size_t text_len = (size_t)(end - p);
+
+		/* An editor can save an empty file as a byte-order mark. */
+		if (!wants_text(a) || text_trim(p, &text_len) < end)
+			status = queue_line(a, p, (size_t)(end - p));
 		p = end;
 	}
 	a->scanned = a->len = (size_t)(end - p);

@@ -41,6 +41,7 @@ like "it finds the line at the end of a long file" \
 is "nothing of these files is appended" "$(raftctl tail --all refused)" ""
 printf '\357\273\277a\r\nb\r\n' >"$T/windows"
 raftctl append windows <"$T/windows"
+printf '\357\273\277' | raftctl append windows
 is "a file from Windows gives the lines of a clean one" \
     "$(raftctl tail --all windows | od -An -c | tr -d ' \n')" 'a\nb\n'
 raftctl append --raw-value raw <"$T/saved" >"$T/all" 2>&1

@@ -29,6 +29,7 @@ static const struct {
 } texts[] = {
     {SAVED("a\nb"), TEXT_PLAIN, "a\nb", NULL},
     {SAVED(""), TEXT_PLAIN, "", NULL},
+    {SAVED("\ufeff\ufeffa"), TEXT_PLAIN, "a", NULL},
     {SAVED("\ufeffa\r\n\ufeff\u00e9\r\r\nc\r"), TEXT_PLAIN, "a\n\u00e9\nc",
 	NULL},
     {SAVED("a\rb\r"), TEXT_PLAIN, NULL, "line 1: contains a carriage return"},

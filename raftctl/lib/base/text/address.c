@@ -41,7 +41,7 @@ split_host(const char *text, struct address *a)
 	if (a->host[0] == '\0')
 		return "has no host";
 	if (units_u64(colon + 1, &port) < 0 || port > UINT16_MAX)
-		return "must end with a port of at most 65535";
+		return "must end with a port, a number up to 65535";
 	a->port = (uint16_t)port;
 	return NULL;
 }

@@ -18,8 +18,8 @@
 const char *
 text_trim(const char *line, size_t *len)
 {
-	if (*len >= strlen(TEXT_MARK) &&
-	    memcmp(line, TEXT_MARK, strlen(TEXT_MARK)) == 0) {
+	while (*len >= strlen(TEXT_MARK) &&
+	       memcmp(line, TEXT_MARK, strlen(TEXT_MARK)) == 0) {
 		line += strlen(TEXT_MARK);
 		*len -= strlen(TEXT_MARK);
 	}

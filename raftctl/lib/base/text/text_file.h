@@ -25,7 +25,7 @@ enum text_kind {
 /* Check a line without its newline.  Return 0 or -EBADMSG. */
 int text_check(const char *line, size_t len, enum text_kind, uint64_t number,
     struct errtext *);
-/* Skip the mark of a line, and remove the CR of its end from *len. */
+/* Skip the marks of a line, and remove the CR of its end from *len. */
 const char *text_trim(const char *line, size_t *len);
 /* Check and trim the lines from `number` on, and append a NUL. */
 int text_clean(
