@@ -586,6 +586,52 @@ START_TEST(test_merged_stems_cover_their_deletions)
 }
 END_TEST
 
+/* Write the key with this number.  Its bytes are 'a', 'b' and '/'. */
+static struct mp_span
+write_short_key(char *key, unsigned number)
+{
+	size_t len = 0;
+
+	for (; number > 0; number = (number - 1) / 3)
+		key[len++] = "ab/"[(number - 1) % 3];
+	return mp_span(key, len);
+}
+
+/* Return true if the summary covers a deleted key, and each of its prefixes. */
+static bool
+is_covered(const struct deletions *d, struct mp_span key, uint64_t rev)
+{
+	struct key_set keys = {.key = key};
+	bool is_lost = deletions_exclude(d, &keys, rev - 1, false);
+
+	for (keys.prefix = true; keys.key.len > 0; keys.key.len--)
+		is_lost =
+		    is_lost || deletions_exclude(d, &keys, rev - 1, false);
+	return !is_lost;
+}
+
+/* The second deletion is in the revision of the first, or in the next one. */
+START_TEST(test_deletion_with_the_same_stem_marks_its_directories)
+{
+	const unsigned count = 3 + 9 + 27 + 81;
+	const uint64_t rev = 1 + (uint64_t)_i;
+	struct deletions d = {0};
+	char text[2][4];
+
+	for (unsigned i = 0; i < count * count; i++) {
+		struct mp_span a = write_short_key(text[0], 1 + i / count);
+		struct mp_span b = write_short_key(text[1], 1 + i % count);
+
+		deletions_add(&d, a, tree_common_len(a, b), 1);
+		deletions_add(&d, b, tree_common_len(a, b), rev);
+		if (!is_covered(&d, b, rev))
+			ck_abort_msg("'%.*s' is lost after '%.*s'", (int)b.len,
+			    text[1], (int)a.len, text[0]);
+		deletions_reset(&d, 0);
+	}
+}
+END_TEST
+
 int
 main(void)
 {
@@ -613,6 +659,8 @@ main(void)
 	tcase_add_test(t, test_invalid_summary_is_refused);
 	tcase_add_loop_test(t, test_watches_against_all_changes, 0, 8);
 	tcase_add_loop_test(t, test_merged_stems_cover_their_deletions, 0, 2);
+	tcase_add_loop_test(
+	    t, test_deletion_with_the_same_stem_marks_its_directories, 0, 2);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

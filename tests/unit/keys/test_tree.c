@@ -342,6 +342,20 @@ START_TEST(test_empty_tree_has_no_records)
 }
 END_TEST
 
+START_TEST(test_common_length_ends_at_the_first_difference)
+{
+	uint8_t a[26] = {0}, b[sizeof(a)] = {0};
+
+	for (size_t at = sizeof(a); at-- > 0;) {
+		b[at] = (uint8_t)(1 << at % 8);
+		for (size_t len = 0; len <= sizeof(a); len++)
+			ck_assert_uint_eq(tree_common_len(mp_span(a, len),
+					      mp_span(b, sizeof(b))),
+			    len < at ? len : at);
+	}
+}
+END_TEST
+
 int
 main(void)
 {
@@ -358,6 +372,7 @@ main(void)
 	tcase_add_test(tc, test_descending_keys_are_ordered);
 	tcase_add_test(tc, test_sparse_leaves_are_merged);
 	tcase_add_test(tc, test_empty_tree_has_no_records);
+	tcase_add_test(tc, test_common_length_ends_at_the_first_difference);
 	suite_add_tcase(s, tc);
 	return run_suite(s);
 }

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 /*
  * A node with fewer than MERGE_BELOW records is merged with a neighbour, if the
@@ -164,8 +165,14 @@ tree_common_len(struct mp_span a, struct mp_span b)
 	const size_t len = a.len < b.len ? a.len : b.len;
 	size_t i = 0;
 
-	while (i + 8 <= len && memcmp(a.p + i, b.p + i, 8) == 0)
-		i += 8;
+	/* Compare whole words.  The last one can overlap the one before. */
+	for (uint64_t x, y; len >= sizeof(x) && i < len; i += sizeof(x)) {
+		i = MIN(i, len - sizeof(x));
+		memcpy(&x, a.p + i, sizeof(x));
+		memcpy(&y, b.p + i, sizeof(y));
+		if (x != y)
+			return i + (size_t)__builtin_ctzll(le64toh(x ^ y)) / 8;
+	}
 	while (i < len && a.p[i] == b.p[i])
 		i++;
 	return i;

@@ -66,6 +66,12 @@ hash_cell(size_t row, struct mp_span key, size_t len)
 	       (size_t)(XXH3_64bits(key.p, len) % DELETIONS_COLUMNS);
 }
 
+static size_t
+whole_key_cell(struct mp_span key)
+{
+	return hash_cell(DELETIONS_ROWS - 1, key, key.len);
+}
+
 /*
  * Store the cells of a key or a prefix, and return their number.  Each path
  * component has one row for its first byte and one for its slash.  Unique names
@@ -86,7 +92,7 @@ find_cells(struct mp_span key, bool is_prefix, size_t cell[DELETIONS_ROWS])
 		cell[count++] = hash_cell(2 * i + 1, key, at);
 	}
 	if (!is_prefix)
-		cell[count++] = hash_cell(DELETIONS_ROWS - 1, key, key.len);
+		cell[count++] = whole_key_cell(key);
 	return count;
 }
 
@@ -244,13 +250,17 @@ is_stem_at(const struct deletions_table *t, size_t at, struct mp_span bytes)
 	       has_prefix(stem_span(t->stem[at]), bytes);
 }
 
-/* Return false if out of memory. */
-static bool
+/*
+ * Return 1 if another deletion of this revision has the same stem, else 0 or
+ * -ENOMEM.
+ */
+static int
 add_stem(
     struct deletions_table *t, struct mp_span key, size_t len, uint64_t rev)
 {
 	const struct mp_span bytes =
 	    mp_span(key.p, MIN(len, DELETIONS_STEM_LEN_MAX));
+	bool is_repeated = false;
 	size_t at;
 
 	if (t->count == DELETIONS_STEMS_MAX) {
@@ -263,13 +273,15 @@ add_stem(
 		t->hint = find_stem(t, bytes);
 		if (!is_stem_at(t, t->hint, bytes) &&
 		    insert_stem(t, t->hint, bytes) == NULL)
-			return false;
+			return -ENOMEM;
 	}
 	at = t->hint;
-	if (bytes.len < len)
+	if (bytes.len < len) {
 		t->stem[at]->wide_rev = rev;
-	else
+	} else {
+		is_repeated = t->stem[at]->rev == rev;
 		t->stem[at]->rev = rev;
+	}
 	/* The key's branch is now empty, so its stems name deleted keys. */
 	if (len < key.len && at + 1 < t->count &&
 	    has_prefix(stem_span(t->stem[at + 1]), bytes)) {
@@ -277,7 +289,15 @@ add_stem(
 
 		remove_stems(t, find_stem(t, branch), branch);
 	}
-	return true;
+	return is_repeated;
+}
+
+/* Return true if the stem reaches into the last path component of the key. */
+static bool
+is_in_last_component(struct mp_span key, size_t stem_len)
+{
+	return stem_len > 0 && memchr(key.p + stem_len - 1, '/',
+				   key.len - stem_len + 1) == NULL;
 }
 
 void
@@ -285,16 +305,22 @@ deletions_add(
     struct deletions *d, struct mp_span key, size_t stem_len, uint64_t rev)
 {
 	size_t cell[DELETIONS_ROWS];
+	int repeated;
 
 	assert(stem_len <= key.len);
 	if (rev <= d->start)
 		return;
-	if (!ensure_table(d) || !add_stem(d->table, key, stem_len, rev)) {
+	repeated =
+	    ensure_table(d) ? add_stem(d->table, key, stem_len, rev) : -ENOMEM;
+	if (repeated < 0) {
 		deletions_reset(d, rev);
-		return;
+	} else if (repeated > 0 && is_in_last_component(key, stem_len)) {
+		/* The other deletion has marked the same directories. */
+		d->table->cell[whole_key_cell(key)] = rev;
+	} else {
+		for (size_t i = find_cells(key, false, cell); i > 0; i--)
+			d->table->cell[cell[i - 1]] = rev;
 	}
-	for (size_t i = find_cells(key, false, cell); i > 0; i--)
-		d->table->cell[cell[i - 1]] = rev;
 }
 
 int

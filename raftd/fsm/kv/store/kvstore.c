@@ -188,9 +188,11 @@ change_at(const struct kv_history *h, size_t i)
 static void
 history_push(struct kv_history *h, struct record *r)
 {
+	const uint64_t charge = history_charge(r);
+
 	ring_push(&h->changes, r);
-	h->bytes += history_charge(r);
-	h->weight += history_charge(r) + CHANGE_WEIGHT;
+	h->bytes += charge;
+	h->weight += charge + CHANGE_WEIGHT;
 }
 
 /*
@@ -490,17 +492,21 @@ add_to_totals(struct fsm *f, struct record *r)
 static void
 remove_from_totals(struct fsm *f, const struct record *r)
 {
-	digest_sub(&f->sum, record_get_digest(r));
+	const struct mp_span key = record_key_span(r);
+
+	if (registry_is_ours(key)) {
+		f->alarms -= alarm_is_record(r);
+		if (is_auth_record(r))
+			f->auth_rev = 0;
+		if (is_access_record(r))
+			f->access_rev = 0;
+		if (is_blocks_record(r))
+			f->blocks_rev = f->blocks_end_ms = 0;
+	}
 	f->keys--;
-	f->alarms -= alarm_is_record(r);
-	if (is_auth_record(r))
-		f->auth_rev = 0;
-	if (is_access_record(r))
-		f->access_rev = 0;
-	if (is_blocks_record(r))
-		f->blocks_rev = f->blocks_end_ms = 0;
-	f->bytes -= record_key_len(r) + record_value_len(r);
+	f->bytes -= key.len + record_value_len(r);
 	job_index_remove(f, r);
+	digest_sub(&f->sum, record_get_digest(r));
 }
 
 /*
