@@ -121,8 +121,7 @@ queue_lines(struct append *a, bool at_end)
 
 		(void)wire_fail(&e, WIRE_TOO_LARGE, WIRE_REASON_NONE,
 		    "value too long: more than %u bytes", WIRE_VALUE_LEN_MAX);
-		/* No later line will be appended, so a check can end here. */
-		return a->only_checks ? 0 : refuse_line(a, &e);
+		return refuse_line(a, &e);
 	}
 	if (status < 0 && at_end && p < end) {
 		size_t text_len = (size_t)(end - p);
@@ -230,10 +229,10 @@ check_file(struct append *a)
 	a->only_checks = false;
 	a->lines_read = a->scanned = a->len = 0;
 	/* After an error, `raftctl shell` must not run the other lines. */
-	if (lseek(STDIN_FILENO, status > 0 ? st.st_size : start, SEEK_SET) < 0)
+	if (lseek(STDIN_FILENO, status >= 0 ? st.st_size : start, SEEK_SET) < 0)
 		return cli_fail_file(
 		    a->cli, CLI_EXIT_IO, "read", "standard input");
-	return status > 0 ? status : -1;
+	return status;
 }
 
 int

@@ -231,8 +231,8 @@ fail_lines(struct append *a, uint64_t count, const struct wire_error *e)
 	int status;
 
 	if (e->status == WIRE_TOO_LARGE)
-		status = cli_fail(
-		    a->cli, e->status, "line %llu: %.200s", line, e->message);
+		status = cli_fail(a->cli, e->status, "line %llu: %.200s",
+		    a->only_checks ? a->lines_read + 1 : line, e->message);
 	else
 		status = cli_error(a->cli, e);
 	if (a->cli->format == OUTPUT_JSON)

@@ -15,6 +15,13 @@ must_fail "append refuses an endless line" 64 \
     sh -c '{ echo one; cat /dev/zero; } | timeout 60 raftctl -t 20s append b'
 like "the error names the endless line" "$(cat "$T/err")" \
     '*line 2: value too long*'
+printf 'one\ntwo\n' >"$T/lines"
+truncate -s 65M "$T/lines"
+must_fail "append refuses a file with a line that no server accepts" 64 \
+    raftctl -t 20s append huge <"$T/lines"
+like "the error names that line" "$(cat "$T/err")" \
+    '*line 3: value too long*0 lines were appended*'
+is "append stores no line of that file" "$(raftctl -t 20s tail huge)" ""
 
 # ---- an outage --------------------------------------------------------------
 
