@@ -97,7 +97,8 @@ append_values(struct append *a, const char *operand)
 	if (streams < 0)
 		return cli->status;
 	set_request_limits(a, streams > 0);
-	a->route = (struct topic_route){.cli = cli, .topic = a->topic};
+	a->route = (struct topic_route){
+	    .cli = cli, .topic = a->topic, .needs_keys = a->asks};
 	a->is_routed = a->jobs != NULL; /* queues are never Kafka's */
 	mp_buf_init(&a->values);
 	if (operand == NULL) {

@@ -135,14 +135,18 @@ check_group(struct append *a, struct client_answer *answer)
 static enum wire_status
 choose_group(struct append *a, struct client_answer *answer)
 {
+	/* Only key-value groups have these options. */
+	const bool means_keys =
+	    !a->asks && (a->ttl_ms != 0 || a->if_lock.name != NULL);
 	const enum wire_status st =
-	    route_find(&a->route, CLIENT_FOR_WRITE, answer);
+	    means_keys
+		? route_find(&a->route, CLIENT_FOR_WRITE, answer)
+		: route_find_checked(&a->route, CLIENT_FOR_WRITE, answer);
 	const uint32_t group = route_group(&a->route, a->partition);
 	char text[200];
 
 	a->is_routed = true;
-	/* Only key-value groups have these options. */
-	if (!a->asks && (a->ttl_ms != 0 || a->if_lock.name != NULL))
+	if (means_keys)
 		route_hide(&a->route);
 	if (a->route.is_shadowed && !a->asks)
 		cli_warn(a->cli,

@@ -593,13 +593,14 @@ catch_termination(struct coproc *program)
 			(void)sigaction(ends[i], &sa, NULL);
 }
 
-/* Refuse a Kafka topic, because its records are not in group 1. */
+/* Refuse a topic of a stream group, because its records are not in group 1. */
 static int
 check_group(struct replica *r)
 {
-	struct topic_route route = {.cli = r->watch.cli, .topic = r->topic};
+	struct topic_route route = {
+	    .cli = r->watch.cli, .topic = r->topic, .needs_keys = true};
 	struct client_answer a;
-	enum wire_status st = route_find(&route, 0, &a);
+	enum wire_status st = route_find_checked(&route, 0, &a);
 
 	if (route.layout.parts > 0)
 		st = route_refuse(&route, &a);

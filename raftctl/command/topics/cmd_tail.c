@@ -55,6 +55,7 @@ struct tail {
 	bool is_routed;		   /* there was such a search */
 	bool is_new_topic;	   /* that topic was created meanwhile */
 	bool may_switch;	   /* to such a topic */
+	uint64_t polls;		   /* for such a topic, while following */
 	uint64_t stray_offset;	   /* see check_stray_records() */
 	struct mp_buf key, first, position; /* each ends with a NUL */
 };
@@ -367,12 +368,24 @@ tail_records(struct tail *t)
 	return tail_stream(&s);
 }
 
-/* End the watch of an empty topic when Kafka has a topic of its name. */
+/* Fail if the reader has no position, and a stream group has its topic. */
+static enum wire_status
+check_streams(struct tail *t, struct client_answer *a)
+{
+	if (t->watch.last_id[0] != '\0' ||
+	    (t->from != NULL && is_entry_id(t->from)))
+		return WIRE_OK;
+	cli_restart_timeout(t->watch.cli);
+	return route_check_streams(&t->route, 0, a);
+}
+
+/* End the watch of an empty topic when a stream group has one of its name. */
 static int
 await_kafka_topic(struct watch *w, uint64_t *wait_ms)
 {
 	struct tail *t = (struct tail *)w;
-	struct client_answer a;
+	struct client_answer a, check;
+	bool is_refused;
 
 	(void)wait_ms;
 	if (elapsed_ms(&t->routed_at) < ROUTE_MS)
@@ -380,10 +393,17 @@ await_kafka_topic(struct watch *w, uint64_t *wait_ms)
 	(void)clock_gettime(CLOCK_MONOTONIC, &t->routed_at);
 	if (w->last_id[0] != '\0' || !t->may_switch)
 		return check_stray_records(w, t->route.topic, &t->stray_offset);
+	/* The check asks all stream groups, so its interval doubles.  It comes
+	 * first, because Kafka writes a record before it creates partitions. */
+	t->polls++;
+	is_refused = (t->polls & (t->polls - 1)) == 0 &&
+		     check_streams(t, &check) == WIRE_USAGE;
 	cli_restart_timeout(w->cli);
 	(void)route_find(&t->route, CLIENT_ONCE, &a);
 	t->is_new_topic = t->route.layout.parts > 0;
-	return t->is_new_topic ? 0 : -1;
+	if (t->is_new_topic)
+		return 0;
+	return is_refused ? cli_error(w->cli, &check.error) : -1;
 }
 
 /*
@@ -397,6 +417,7 @@ tail_entries(struct tail *t)
 			      t->watch.cursor == NULL &&
 			      t->partition == UINT64_MAX;
 	int status = is_plain ? -1 : find_kafka_topic(t);
+	struct client_answer a;
 
 	if (status < 0 && t->partition != UINT64_MAX)
 		return cli_usage(
@@ -410,6 +431,8 @@ tail_entries(struct tail *t)
 	if (t->watch.cli->group == NULL || t->watch.cli->group[0] == '\0')
 		t->watch.handle_idle = await_kafka_topic;
 	status = watch_run(&t->watch);
+	if (status == 0 && !t->follow && check_streams(t, &a) != WIRE_OK)
+		return cli_error(t->watch.cli, &a.error);
 	if (status == 0 && !t->is_new_topic &&
 	    (t->follow || t->route.is_shadowed))
 		status = check_stray_records(

@@ -1,5 +1,6 @@
 #!/bin/sh
-# test_topic_route.sh: without -g, raftctl finds the topics of Kafka.
+# test_topic_route.sh: without -g, raftctl finds the topics of Kafka, and
+# refuses the other topics of stream groups.
 . "$(dirname "$0")/../../common/lib.sh"
 small_segments
 
@@ -23,7 +24,8 @@ record() { call 1 put "[\"raftkit/topics/$1\", \"0 0 $2\"]"; } # TOPIC LAYOUT
 printed() { raftctl "$@" 2>&1 | xargs; }
 failure() { raftctl "$@" 2>&1 || echo "=$?"; }
 requests() {
-	raftctl --explain "$@" 2>&1 >/dev/null | sed -n 's/ took .*//p' | xargs
+	raftctl --explain "$@" 2>&1 >/dev/null |
+	    sed -n 's/^\([a-z.]*\) took .*/\1/p' | xargs
 }
 has_line() { grep -qx "$1" followed; }
 
@@ -154,6 +156,55 @@ like "the readers report a record that has gone to Kafka's topic" \
 wait_for 30 gone $follower
 like "so does tail -f" "$(cat follow.err)" "*has written*-g 1*"
 
+# ---- a topic of a stream group without a record -----------------------------
+
+raftctl --explain tail -f web >followed 2>follow.err &
+follower=$!
+child $follower
+wait_for 30 grep -q ^watch follow.err
+raftctl -g b append web disk
+for command in "append web x" "append web" "tail web" "tail -n 0 web" \
+    "tail --from 0 web" "tail --reader r web" "tail --cursor web web"; do
+	# shellcheck disable=SC2086 # split the command
+	like "$command names the stream group" \
+	    "$(echo x | failure $command)" "*use -g b,*=64"
+done
+for command in "ask web x" "replicate web -- cat"; do
+	# shellcheck disable=SC2086 # split the command
+	like "$command refuses that topic" \
+	    "$(failure $command)" "*group 'b'*needs a key-value group*=64"
+done
+wait_for 60 gone $follower
+like "so does a tail -f that began earlier" "$(cat follow.err)" "*use -g b,*"
+is "they have written nothing to group 1" "$(raftctl ls web)" ""
+is "the refused cursor works with -g" \
+    "$(printed -g b tail --cursor web web)" disk
+is "a similar name is free" \
+    "$(printed tail we)$(printed append we 1)$(printed tail we)" 1
+is "-g 1 selects group 1" "$(printed -g 1 append web 1)" ""
+is "append and tail keep using a topic of group 1" \
+    "$(printed append web 2)$(printed tail --reader r web)" "1 2"
+is "for that, append waits for no further request" \
+    "$(requests append web 3)" "get append"
+is "tail may start after its last entry" "$(printed tail --from 9 web)" ""
+id=$(raftctl tail -j --reader r web | jq -r .id)
+raftctl del --prefix web/ >out
+is "a reader with a position stays in the empty topic" \
+    "$(failure tail --reader r web)" ""
+is "so does one with an entry's ID" \
+    "$(failure tail --on-compacted resync --from "$id" web | grep -c =)" 0
+is "so does append --ttl" \
+    "$(printed append --ttl 1h web 4)$(printed tail web)" 4
+is "the stream has got nothing" "$(printed -g b tail web)" disk
+
+frozen=$(pgrep -x -P "$(pid_of 1)" "raft-group$b")
+kill -s STOP "$frozen"
+is "a topic of group 1 does not depend on a stream group" \
+    "$(printed append web 5)$(printed tail web)" "4 5"
+like "a new one is created, with a warning" \
+    "$(failure append fresh 1), $(printed tail fresh)" "*check*'b'*-g 1, 1"
+kill -s CONT "$frozen"
+
 # ---- a removed group --------------------------------------------------------
 
 record lost "1=$b"
@@ -166,6 +217,8 @@ done
 
 # ---- narrow rights ----------------------------------------------------------
 
+raftctl -g a append own unseen
+raftctl -g a append mine unseen
 printf 'uid:%s write %s\n' "$(id -u)" "1 own/" "$(id -u)" "a views/" >access
 kill -s HUP "$(pid_of 1)"
 is_refused() { ! raftctl ls other 2>/dev/null; }
@@ -174,4 +227,9 @@ is "a client needs no new right for its topics in group 1" \
     "$(printed tail own)$(printed append own 1)$(printed tail own)" 1
 is "a client needs no right in group 1 for a Kafka topic" \
     "$(printed append views narrow)$(printed tail views)" narrow
+printf 'uid:%s write %s\n' "$(id -u)" "1 mine/" "$(id -u)" "* team/" >access
+kill -s HUP "$(pid_of 1)"
+wait_for 30 raftctl ls team/
+is "a client that may list the groups needs no right in them" \
+    "$(printed tail mine)$(printed append mine 1)$(printed tail mine)" 1
 end

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "raftctl/command/keys/watch/watch_changes.h"
+#include "raftctl/command/topics/route/stream_search.h"
 #include "raftctl/lib/kafka/topic_calls.h"
 #include "raftctl/lib/records/registry.h"
 
@@ -55,16 +56,17 @@ read_layout(struct topic_route *r, bool is_stale, unsigned flags,
 	return a->status;
 }
 
-/* Return true if a result of `list` has an entry below "TOPIC/". */
+/* Return true if a result of `list` has an entry of the topic. */
 static bool
-has_entry(const char *prefix, const struct mp_buf *result)
+has_entry(const char *topic, struct mp_span result)
 {
-	struct mp_cur c = mp_cur(result->data, result->len);
+	char prefix[TOPIC_NAME_MAX + 2], id[ENTRY_ID_LEN + 1];
+	struct mp_cur c = mp_cur_span(result);
 	struct watch w = {.key = prefix};
-	char id[ENTRY_ID_LEN + 1];
 	struct mp_map m;
 	uint32_t count;
 
+	(void)snprintf(prefix, sizeof(prefix), "%s/", topic);
 	if (mp_read_mapping(&c, &m) < 0 || mp_get(&m, "records", &c) < 0 ||
 	    mp_read_array(&c, &count) < 0)
 		return false;
@@ -74,30 +76,37 @@ has_entry(const char *prefix, const struct mp_buf *result)
 	return false;
 }
 
+/* Write the parameters of `list` for the first entries of a topic. */
+static void
+put_entry_query(struct mp_buf *b, const char *topic, bool is_stale)
+{
+	char key[TOPIC_NAME_MAX + 3];
+	const size_t len = (size_t)snprintf(key, sizeof(key), "%s/0", topic);
+
+	mp_put_array(b, 2);
+	mp_put_bin(b, key, len - 1);
+	mp_put_map(b, 4 + is_stale);
+	if (is_stale)
+		mp_put_kv_str(b, "read", "stale");
+	mp_put_kv_bin(b, "from", key, len);
+	key[len - 1] = '9' + 1;
+	mp_put_kv_bin(b, "to", key, len);
+	mp_put_kv_bool(b, "keys_only", true);
+	mp_put_kv_u64(b, "limit", 16);
+}
+
 /* Find out whether group 1 has entries of the topic. */
 static enum wire_status
 find_entries(struct topic_route *r, bool is_stale, unsigned flags,
     struct client_answer *a)
 {
-	char key[TOPIC_NAME_MAX + 3];
-	const size_t len = (size_t)snprintf(key, sizeof(key), "%s/0", r->topic);
 	struct mp_buf b = {0};
 
-	mp_put_array(&b, 2);
-	mp_put_bin(&b, key, len - 1);
-	mp_put_map(&b, 4 + is_stale);
-	if (is_stale)
-		mp_put_kv_str(&b, "read", "stale");
-	mp_put_kv_bin(&b, "from", key, len);
-	key[len - 1] = '9' + 1;
-	mp_put_kv_bin(&b, "to", key, len);
-	mp_put_kv_bool(&b, "keys_only", true);
-	mp_put_kv_u64(&b, "limit", 16);
-	key[len - 1] = '\0';
+	put_entry_query(&b, r->topic, is_stale);
 	r->is_shadowed =
 	    cli_try_call(r->cli, "list", &b, CLIENT_READ | flags,
 		is_stale ? REFRESH_MS : UINT32_MAX, a) == WIRE_OK &&
-	    has_entry(key, &a->result);
+	    has_entry(r->topic, mp_span(a->result.data, a->result.len));
 	mp_buf_release(&b);
 	mp_buf_release(&a->result);
 	/* A client can have rights only in the stream groups. */
@@ -128,6 +137,74 @@ route_find(struct topic_route *r, unsigned flags, struct client_answer *a)
 	if (st != WIRE_OK || r->is_shadowed)
 		partition_record_release(&r->layout);
 	return st;
+}
+
+enum wire_status
+route_check_streams(
+    struct topic_route *r, unsigned flags, struct client_answer *a)
+{
+	char group[REGISTRY_NAME_MAX + 1], text[sizeof(a->error.message)];
+	struct topic_route own = {.cli = r->cli, .topic = r->topic};
+	enum wire_status st;
+
+	if (!route_is_open(r))
+		return WIRE_OK;
+	st = search_stream_groups(r->cli, r->topic, flags, group, a);
+	if (st != WIRE_OK || group[0] == '\0')
+		return st;
+	st = find_entries(&own, false, flags, a);
+	if (st != WIRE_OK || own.is_shadowed)
+		return st;
+	if (r->needs_keys)
+		(void)snprintf(text, sizeof(text),
+		    "topic '%.100s' is in the stream group '%s', but '%s' "
+		    "needs a key-value group: use another name, or -g 1",
+		    r->topic, group, r->cli->command->name);
+	else
+		(void)snprintf(text, sizeof(text),
+		    "topic '%.100s' is in the stream group '%s': use -g %s, or "
+		    "-g 1 for another topic in memory",
+		    r->topic, group, group);
+	return cli_set_error(a, WIRE_USAGE, text);
+}
+
+struct entry_query {
+	const char *topic;
+	bool has_entries;
+};
+
+static void
+entries_cb(const struct client_reply *reply, void *ctx)
+{
+	struct entry_query *q = ctx;
+
+	q->has_entries = has_entry(q->topic, reply->result);
+}
+
+enum wire_status
+route_find_checked(
+    struct topic_route *r, unsigned flags, struct client_answer *a)
+{
+	struct entry_query q = {.topic = r->topic};
+	struct mp_buf b = {0};
+	enum wire_status st;
+
+	if (!route_is_open(r))
+		return WIRE_OK;
+	if (cli_connect(r->cli, a) != WIRE_OK)
+		return a->status;
+	/* This call shares the round trip of route_find(). */
+	put_entry_query(&b, r->topic, false);
+	if (!b.failed)
+		(void)client_call(client_sync_client(r->cli->sync), "list",
+		    mp_span(b.data, b.len), CLIENT_READ | flags,
+		    cli_left_ms(r->cli), entries_cb, &q);
+	mp_buf_release(&b);
+	st = route_find(r, flags, a);
+	client_sync_finish(r->cli->sync);
+	return st != WIRE_OK || q.has_entries
+		   ? st
+		   : route_check_streams(r, flags, a);
 }
 
 void

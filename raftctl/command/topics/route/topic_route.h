@@ -6,8 +6,12 @@
  * to a stream group, see partition_record.h.  The meaning of a name can thus
  * change, see tail_route.h.
  *
+ * A topic of a stream group without such a record is refused, not followed.  To
+ * find it, all stream groups must respond.  A writer that relied on this search
+ * would therefore write to group 1 during an outage, and stay there.
+ *
  * A route switches its `cli` between these groups, and keeps the connections.
- * They share an event loop.  Set `cli` and `topic`, and zero the rest.
+ * They share an event loop.  Set the first three members, and zero the rest.
  */
 #ifndef RAFTCTL_COMMAND_TOPICS_ROUTE_TOPIC_ROUTE_H
 #define RAFTCTL_COMMAND_TOPICS_ROUTE_TOPIC_ROUTE_H
@@ -24,6 +28,7 @@ struct route_link {
 struct topic_route {
 	struct cli *cli;
 	const char *topic;
+	bool needs_keys; /* the command cannot use a stream group */
 	/* It has no partitions if the command stays in the selected group. */
 	struct partition_record layout;
 	uint64_t layout_rev; /* of its record */
@@ -43,6 +48,18 @@ enum wire_status route_find(
     struct topic_route *, unsigned flags, struct client_answer *);
 /* Like route_find(), but fill in the layout of a hidden topic, too. */
 enum wire_status route_find_hidden(
+    struct topic_route *, unsigned flags, struct client_answer *);
+/*
+ * Fail with WIRE_USAGE if the route is open, group 1 has no entries of the
+ * topic, and a stream group has the topic.  Call route_find() first.
+ */
+enum wire_status route_check_streams(
+    struct topic_route *, unsigned flags, struct client_answer *);
+/*
+ * Call route_find() and route_check_streams().  If group 1 has entries of the
+ * topic, the check needs no round trip.
+ */
+enum wire_status route_find_checked(
     struct topic_route *, unsigned flags, struct client_answer *);
 /* Stay in group 1, although route_find() may have found a Kafka topic. */
 void route_hide(struct topic_route *);
