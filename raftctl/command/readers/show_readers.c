@@ -7,6 +7,7 @@
 
 #include "raftctl/command/keys/watch/watch_changes.h"
 #include "raftctl/command/readers/merge_rows.h"
+#include "raftctl/command/readers/readable_prefixes.h"
 #include "raftctl/command/readers/run_survey.h"
 #include "raftctl/lib/base/array.h"
 #include "raftctl/lib/base/text/jsontext.h"
@@ -165,7 +166,33 @@ wants_cb(uint32_t, uint32_t group, void *ctx)
 	       topic_record_has_group(search->record, group);
 }
 
-/* Add the readers of a home, or else the named ones, which need less rights. */
+/* Survey the readers whose names the client may read, one prefix at a time. */
+static enum wire_status
+survey_allowed(
+    struct topic_cluster *c, struct lag_survey *s, struct topic_group *home)
+{
+	struct readable_prefixes allowed;
+	enum wire_status last = prefixes_ask(&allowed, c, home);
+
+	for (size_t i = 0; i < allowed.count; i++) {
+		const size_t failures = s->failures;
+		enum wire_status st = WIRE_OK;
+
+		s->prefix = allowed.prefix[i];
+		if (s->prefix.len <= TOPIC_NAME_MAX)
+			st = run_survey(c, s, home);
+		if (st == WIRE_OK)
+			continue;
+		last = st;
+		/* Continue if only the lag in a group is unknown. */
+		if (s->failures == failures)
+			break;
+	}
+	s->prefix = mp_span(nullptr, 0);
+	prefixes_release(&allowed);
+	return last;
+}
+
 static void
 add_home(struct shown_readers *s, struct topic_cluster *c,
     struct lag_survey *survey, struct topic_group *home)
@@ -173,16 +200,10 @@ add_home(struct shown_readers *s, struct topic_cluster *c,
 	const struct kept_rows *rows =
 	    &((struct stream_search *)survey->ctx)->rows;
 	const size_t before = rows->count;
-	const struct own_key named = own_key_add(
-	    own_key_add(own_key(""), survey->topic), mp_span("@", 1));
 	enum wire_status st = run_survey(c, survey, home);
 
-	if (st == WIRE_DENIED && rows->count == before) {
-		s->is_incomplete = true;
-		survey->prefix = mp_span(named.text, named.len);
-		st = run_survey(c, survey, home);
-		survey->prefix = mp_span(nullptr, 0);
-	}
+	if (st == WIRE_DENIED && rows->count == before)
+		st = survey_allowed(c, survey, home);
 	readers_check(s, c, st);
 }
 

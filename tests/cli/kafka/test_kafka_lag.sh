@@ -52,11 +52,15 @@ is "doctor warns once of each reader that the size limit threatens" \
 stop_restored
 
 printf '%s\n' "uid:$(id -u) admin" 'cn:topic read * plain/' \
-    'cn:named read * plain/' 'cn:named read * plain@' 'cn:all read *' >access
+    'cn:named read * plain/' 'cn:named read * plain@' 'cn:all read *' \
+    'cn:team write * pl' 'cn:team read * m' 'cn:team write * mail' \
+    'cn:team read streams bill' 'cn:team read more bill' 'cn:team backup' \
+    "cn:team read * $(printf %0256d 0)" 'cn:part read * m' \
+    'cn:part read streams plain/' >access
 {
 	raftctl cert init
 	raftctl cert server 1 127.0.0.1
-	for name in topic named all; do
+	for name in topic named team part all; do
 		raftctl cert client $name
 	done
 } >certs.log 2>&1
@@ -78,9 +82,18 @@ seen_by() { # NAME
 is "a client that may read all keys sees all readers" "$(seen_by all)" \
     "true audit billing copy mail search"
 is "the right for TOPIC@ shows only the named readers" "$(seen_by named)" \
-    "false copy"
+    "true copy"
 is "the right for the topic shows the topic, but no reader" \
-    "$(seen_by topic)" false
+    "$(seen_by topic)" true
+is "a team sees each position of its own readers once" \
+    "$(as team raftctl topic show plain | jq -c '[.readers_complete,
+    (.readers[] | .reader, (.positions | length))]')" \
+    '[true,"billing",4,"copy",4,"mail",4]'
+is "it gets no warning" \
+    "$(as team raftctl -o text topic show plain 2>&1 >/dev/null)" ""
+like "a client that cannot ask all groups gets one" \
+    "$(as part raftctl -g streams -o text topic show plain 2>&1 >/dev/null)" \
+    '*readers may be missing*'
 is "doctor names no reader to such a client" \
     "$(as topic raftctl -j doctor | grep -c '"lag"')" 0
 call_as() { # NAME METHOD PARAMS
