@@ -7,13 +7,15 @@
 #include "raftd/gateway_common/reply.h"
 
 #define PAGE_KEYS 250
+/* The largest pattern needs a quarter of this for the longest ID. */
+#define PAGE_STEPS 10000000
 
 static void query_page(struct request *, struct mp_span after);
 
 static void
 on_page(struct request *r, struct part *p, const struct client_reply *reply)
 {
-	const struct key_walk *w = r->state;
+	struct key_walk *w = r->state;
 	struct mp_span key = {NULL, 0}, value;
 	struct mp_cur list;
 	struct mp_map m;
@@ -28,7 +30,9 @@ on_page(struct request *r, struct part *p, const struct client_reply *reply)
 		r->error = w->failure;
 		return;
 	}
-	for (; count > 0 && r->error == KAFKA_NONE; count--)
+	for (w->steps = 0;
+	     count > 0 && w->steps < PAGE_STEPS && r->error == KAFKA_NONE;
+	     count--)
 		if (mp_read_mapping(&list, &m) < 0 ||
 		    mp_get_bytes(&m, "key", &key, SIZE_MAX) < 0 ||
 		    mp_get_bytes(&m, "value", &value, SIZE_MAX) < 0 ||
@@ -36,7 +40,7 @@ on_page(struct request *r, struct part *p, const struct client_reply *reply)
 			r->error = KAFKA_UNKNOWN_SERVER_ERROR;
 		else if (own_key_rest(key, w->prefix).len > 0)
 			w->visit(r, own_key_rest(key, w->prefix), value, rev);
-	if (more && key.len > 0 && r->error == KAFKA_NONE)
+	if ((more || count > 0) && key.len > 0 && r->error == KAFKA_NONE)
 		query_page(r, key);
 }
 

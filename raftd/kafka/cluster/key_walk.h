@@ -18,6 +18,9 @@ struct key_walk {
 	const char *prefix;
 	key_walk_cb *visit;
 	enum kafka_error failure; /* the value of r->error if a call fails */
+	/* A costly visit() adds its steps, see pattern.h.  After too many, the
+	 * page ends early, so that the other clients get their turn. */
+	size_t steps;
 };
 
 /* Visit the keys, and continue with next().  Stop early if r->error is set. */

@@ -109,8 +109,9 @@ elect_leaders_start(struct request *r)
 	cluster_refresh_all(r);
 	if (r->wants_all)
 		key_walk_start(r,
-		    (struct key_walk){
-			OWN_KEYS_TOPICS, add_topic, KAFKA_REQUEST_TIMED_OUT},
+		    (struct key_walk){.prefix = OWN_KEYS_TOPICS,
+			.visit = add_topic,
+			.failure = KAFKA_REQUEST_TIMED_OUT},
 		    NULL);
 	else
 		topics_look_up(r, PARTITIONS_LEADER, check_partitions);

@@ -11,9 +11,6 @@
 #include "raftd/kafka/protocol/pattern.h"
 #include "raftd/kafka/transactions/transaction_survey.h"
 
-/* Keep a pattern from blocking the other clients. */
-#define STEPS_PER_ID_MAX 270000 /* enough for 1024 plain characters */
-
 struct transaction_list {
 	struct survey survey; /* first member */
 	uint64_t version;     /* see coordinator_list_version() */
@@ -78,21 +75,23 @@ read_producers(struct request *r, struct transaction_list *l)
 	qsort(l->producer, l->producers, sizeof(int64_t), compare_producers);
 }
 
-/* Set r->error if the pattern is too expensive. */
+/* Set r->error if the pattern is too large for an ID beyond ASCII. */
 static bool
 matches_pattern(struct request *r, struct mp_span id)
 {
-	const struct transaction_list *l = r->state;
+	struct transaction_list *l = r->state;
 	const struct pattern *p = l->pattern;
 
 	if (p == NULL)
 		return true;
 	for (size_t i = 0; i < id.len; i++)
 		p = id.p[i] < 0x80 ? p : l->wide;
-	if (p != NULL && pattern_match_steps(p, id.len) <= STEPS_PER_ID_MAX)
-		return pattern_matches(p, id.p, id.len);
-	r->error = KAFKA_INVALID_PATTERN;
-	return false;
+	if (p == NULL) {
+		r->error = KAFKA_INVALID_PATTERN;
+		return false;
+	}
+	l->survey.walk.steps += pattern_match_steps(p, id.len);
+	return pattern_matches(p, id.p, id.len);
 }
 
 static bool

@@ -24,7 +24,10 @@ survey_walk(struct request *r, const char *prefix, key_walk_cb *visit,
     void (*next)(struct request *))
 {
 	key_walk_start(r,
-	    (struct key_walk){prefix, visit, KAFKA_COORDINATOR_LOADING}, next);
+	    (struct key_walk){.prefix = prefix,
+		.visit = visit,
+		.failure = KAFKA_COORDINATOR_LOADING},
+	    next);
 }
 
 /* ---- states -------------------------------------------------------------- */

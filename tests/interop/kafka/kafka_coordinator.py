@@ -406,6 +406,17 @@ def filters():
     expect(idle.call("ListTransactions", pattern=r"\pL{1,20}"), error=PATTERN)
     Producer("filter-" + "a" * 60)
     check(ids(pattern=r"filter-(a+)+\d"), [])
+    # IDs of the greatest length fail no pattern.  A costly one shortens pages.
+    longest = ["%0248d" % n for n in range(60)] + ["\u00e9" * 124]
+    record = "%d 0 -1 -1 1000 %d ready 0" % (2**41, time.time())
+    as_server("txn", {"then": [
+        {"put": {"key": "raftkit/transactions/filter-" + n, "value": record}}
+        for n in longest[1:]]})
+    for extra, error in ("", 0), ("0", INVALID):
+        expect(idle.call("InitProducerId", id="filter-" + longest[0] + extra,
+                         timeout=600000), error=error)
+    check(ids(pattern=r"[\w.-]{1,254}\d"), longest[:-1])
+    check(ids(pattern=r"\pL+-\pL{2}\pL+", producers=[2**41]), longest[-1:])
     for pattern in "(", "(?!x).*", "(abcdefghij){1000}":
         expect(idle.call("ListTransactions", pattern=pattern), error=PATTERN,
                states=[])
