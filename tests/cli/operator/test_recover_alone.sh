@@ -1,7 +1,7 @@
 #!/bin/sh
 # test_recover_alone.sh: one pod has all remaining data of a group, or of the
 # cluster, and recovers it.  An outage needs no recovery.
-# check-all: waits twice for a missing leader
+# check-all: waits three times for a missing leader
 . "$(dirname "$0")/../../common/lib.sh"
 # shellcheck source=tests/cli/operator/harness.sh
 . "$top/tests/cli/operator/harness.sh"
@@ -59,4 +59,19 @@ await raft/a status.voters 1
 ok "the cluster becomes ready again" ready a
 is "it has the data of both groups" \
     "$(ctl a-0 -o raw get key) $(ctl a-0 -g pair -o raw get key)" "first pair"
+
+# ---- an accepted loss -------------------------------------------------------
+
+wait_for 60 ctl a-2 get --read stale key
+stop_controller sets
+delete pods/a-0
+delete pods/a-1
+await raft/a status.step 'there is no leader*'
+stop_operator
+ok "with --accept-loss, a pod recovers although the others may have data" \
+    pod a-2 recover --accept-loss
+ok "it serves reads again" wait_for 60 ctl a-2 get key
+is "it is the only member, and has its data" \
+    "$(ctl a-2 -j status | jq '.config.members | length') $(
+    ctl a-2 -o raw get key)" "1 first"
 end_mock
