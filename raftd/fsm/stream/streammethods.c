@@ -42,6 +42,35 @@ reads_prefix(const struct stream_args *a, const struct fsm_report *r)
 }
 
 static void
+report_reader(
+    const struct stream_args *a, const struct fsm_report *r, enum fsm_use use)
+{
+	const struct fsm_touch t = {.object = FSM_NAME,
+	    .use = use,
+	    .name = a->topic,
+	    .is_simple = true};
+
+	fsm_report(r, &t);
+}
+
+static void
+changes_positions(const struct stream_args *a, const struct fsm_report *r)
+{
+	report_reader(a, r, FSM_CHANGES);
+}
+
+/* The list of members only begins at the name, so it can have any reader. */
+static void
+reads_positions(const struct stream_args *a, const struct fsm_report *r)
+{
+	if (a->topic.len > 0 && a->members == 0)
+		report_reader(a, r, FSM_READS);
+	else
+		fsm_report(r,
+		    &(struct fsm_touch){.object = FSM_RANGE, .use = FSM_READS});
+}
+
+static void
 reads_prefix_and_topic(const struct stream_args *a, const struct fsm_report *r)
 {
 	reads_prefix(a, r);
@@ -166,7 +195,7 @@ static const struct stream_row rows[] = {
 	 "store positions of a reader"},
 	{0, STREAM_COMMIT, "tc",
 	    "reader, [[topic, partition, offset, metadata], ...], {}"},
-	changes_name, .apply = stream_apply_other, .grows = always_grows},
+	changes_positions, .apply = stream_apply_other, .grows = always_grows},
     {{"stream.members", FSM_COMMAND, FSM_RIGHT_TOUCHED,
 	 "reader, data, {options}",
 	 "bytes, bytes, {term: integer, generation: integer}",
@@ -278,7 +307,7 @@ static const struct stream_row rows[] = {
 	 "pending: integer, partitions: array, read: string, max_stale: "
 	 "integer}",
 	 "positions of a reader; with an empty name: of all readers"},
-	{0, STREAM_POSITIONS, "e", "reader, {}"}, reads_prefix,
+	{0, STREAM_POSITIONS, "e", "reader, {}"}, reads_positions,
 	.query = stream_query_positions},
     {{"stream.readers", FSM_QUERY, FSM_RIGHT_TOUCHED,
 	 "prefix, topic, {options}",

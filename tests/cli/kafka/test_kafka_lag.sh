@@ -56,11 +56,11 @@ printf '%s\n' "uid:$(id -u) admin" 'cn:topic read * plain/' \
     'cn:team write * pl' 'cn:team read * m' 'cn:team write * mail' \
     'cn:team read streams bill' 'cn:team read more bill' 'cn:team backup' \
     "cn:team read * $(printf %0256d 0)" 'cn:part read * m' \
-    'cn:part read streams plain/' >access
+    'cn:part read streams plain/' 'cn:tail write * plain/' >access
 {
 	raftctl cert init
 	raftctl cert server 1 127.0.0.1
-	for name in topic named team part all; do
+	for name in topic named team part all tail; do
 		raftctl cert client $name
 	done
 } >certs.log 2>&1
@@ -105,6 +105,24 @@ like "the lag needs the right for each topic" \
     '*DENIED*'
 like "the right for a name does not show the topics that it reads" \
     "$(call_as named stream.readers '["plain@", ""]')" '*DENIED*'
+like "the right for a name does not show the members of later names" \
+    "$(call_as team stream.positions '["bill", {"members": 1}]')" '*DENIED*'
+like "the right for all keys shows them" \
+    "$(call_as all stream.positions '["", {"members": 1}]')" '*generation*'
+
+next_record() {
+	as tail raftctl -j tail --reader own --count 1 -p 0 plain
+}
+first=$(next_record)
+is "the right for the topic lets a named reader store its position" $? 0
+ok "and continue from there" test "$(next_record)" != "$first"
+like "the right to read the topic does not allow a commit" \
+    "$(call_as topic stream.commit '["plain@own", [["plain", 0, 0, ""]]]')" \
+    '*DENIED*'
+for name in state@own plain@own/a plain; do
+	like "the right for the topic does not cover the reader $name" \
+	    "$(call_as tail stream.positions "[\"$name\"]")" '*DENIED*'
+done
 stop_restored
 
 end
