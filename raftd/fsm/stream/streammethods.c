@@ -211,7 +211,7 @@ static const struct stream_row rows[] = {
 	 "bytes, {term: integer, generation: integer, session: string, "
 	 "seq: integer, ack: integer, since: integer}",
 	 "delete the positions of a reader"},
-	{0, STREAM_FORGET, "t", "reader, {}"}, changes_name,
+	{0, STREAM_FORGET, "t", "reader, {}"}, changes_positions,
 	.apply = stream_apply_other},
     {{"stream.fence", FSM_COMMAND, FSM_RIGHT_TOUCHED, "reader, {options}",
 	 "bytes, {term: integer, generation: integer}",
