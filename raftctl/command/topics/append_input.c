@@ -112,7 +112,8 @@ queue_lines(struct append *a, bool at_end)
 		     text_check(p, a->len, TEXT_PLAIN, 0, NULL) == 0;
 	while (status < 0 && from < end &&
 	       (newline = memchr(from, a->separator, (size_t)(end - from))) !=
-		   NULL) {
+		   NULL &&
+	       (size_t)(newline - p) <= WIRE_VALUE_LEN_MAX) {
 		status = queue_line(a, p, (size_t)(newline - p));
 		from = p = newline + 1;
 	}

@@ -15,8 +15,18 @@ must_fail "append refuses an endless line" 64 \
     sh -c '{ echo one; cat /dev/zero; } | timeout 60 raftctl -t 20s append b'
 like "the error names the endless line" "$(cat "$T/err")" \
     '*line 2: value too long*'
-printf 'one\ntwo\n' >"$T/lines"
-truncate -s 65M "$T/lines"
+long_file() { # LENGTH LAST-LINE
+	{
+		printf 'one\ntwo\n'
+		head -c "$1" /dev/zero | tr '\0' x
+		printf '\n%b\n' "$2"
+	} >"$T/lines"
+}
+long_file 67108864 '\0'
+must_fail "the check of a file continues after a line of 64 MiB" 65 \
+    raftctl -t 20s append huge <"$T/lines"
+like "it finds the error in the next line" "$(cat "$T/err")" '*line 4*'
+long_file 67108865 four
 must_fail "append refuses a file with a line that no server accepts" 64 \
     raftctl -t 20s append huge <"$T/lines"
 like "the error names that line" "$(cat "$T/err")" \
