@@ -68,6 +68,19 @@ readers_check(
 		    s->cli, "cannot show all readers: %s", c->error.message);
 }
 
+/* Ask a group that has responded before.  Fail as topic_calls.h describes. */
+static enum wire_status
+ask_prefixes(
+    struct readable_prefixes *p, struct topic_cluster *c, struct topic_group *g)
+{
+	struct wire_error e;
+
+	return prefixes_ask(p, PREFIXES_IN_GROUP, g->sync, CLIENT_READ,
+		   c->timeout_ms, &e) == WIRE_OK
+		   ? WIRE_OK
+		   : topic_fail_call(c, g, &e);
+}
+
 /* ---- records ------------------------------------------------------------- */
 
 static json_t *
@@ -167,13 +180,15 @@ wants_cb(uint32_t, uint32_t group, void *ctx)
 }
 
 /* Survey the readers whose names the client may read, one prefix at a time. */
-static enum wire_status
-survey_allowed(
-    struct topic_cluster *c, struct lag_survey *s, struct topic_group *home)
+static void
+add_home(struct shown_readers *shown, struct topic_cluster *c,
+    struct lag_survey *s, struct topic_group *home)
 {
 	struct readable_prefixes allowed;
-	enum wire_status last = prefixes_ask(&allowed, c, home);
+	enum wire_status last = ask_prefixes(&allowed, c, home);
 
+	/* A rule for TOPIC/ covers the named readers, but cannot list them. */
+	shown->is_incomplete |= !prefixes_cover(&allowed, s->topic, '@');
 	for (size_t i = 0; i < allowed.count; i++) {
 		const size_t failures = s->failures;
 		enum wire_status st = WIRE_OK;
@@ -190,21 +205,7 @@ survey_allowed(
 	}
 	s->prefix = mp_span(nullptr, 0);
 	prefixes_release(&allowed);
-	return last;
-}
-
-static void
-add_home(struct shown_readers *s, struct topic_cluster *c,
-    struct lag_survey *survey, struct topic_group *home)
-{
-	const struct kept_rows *rows =
-	    &((struct stream_search *)survey->ctx)->rows;
-	const size_t before = rows->count;
-	enum wire_status st = run_survey(c, survey, home);
-
-	if (st == WIRE_DENIED && rows->count == before)
-		st = survey_allowed(c, survey, home);
-	readers_check(s, c, st);
+	readers_check(shown, c, last);
 }
 
 void
@@ -241,6 +242,18 @@ readers_add_streams(struct shown_readers *s, struct topic_cluster *c,
 }
 
 /* ---- key-value groups ---------------------------------------------------- */
+
+bool
+readers_are_denied(
+    struct topic_cluster *c, struct topic_group *g, struct mp_span topic)
+{
+	struct readable_prefixes allowed;
+	const bool is_denied = ask_prefixes(&allowed, c, g) == WIRE_OK &&
+			       !prefixes_cover(&allowed, topic, '@');
+
+	prefixes_release(&allowed);
+	return is_denied;
+}
 
 bool
 readers_add_key_cb(struct mp_span name, struct mp_span id, void *readers)

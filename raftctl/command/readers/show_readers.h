@@ -29,6 +29,9 @@ struct shown_readers {
 void readers_add_streams(struct shown_readers *, struct topic_cluster *,
     struct mp_span topic, const struct topic_record *record,
     const struct topic_group *only, const uint32_t *failed, size_t failures);
+/* Return true if a key-value group says that it would not list the readers. */
+bool readers_are_denied(
+    struct topic_cluster *, struct topic_group *, struct mp_span topic);
 /*
  * Add a reader of a key-value group.  This is a key_topic_cb.  Then pass the ID
  * of each entry to readers_count_entry(), in ascending order.

@@ -16,6 +16,7 @@
 #include "raftctl/command/topics/commands.h"
 #include "raftctl/command/topics/replicated_program.h"
 #include "raftctl/command/topics/route/topic_route.h"
+#include "raftctl/command/topics/tail/tail_route.h"
 #include "raftctl/lib/program/child.h"
 
 const struct program_option cmd_replicate_options[] = {
@@ -600,7 +601,9 @@ check_group(struct replica *r)
 	struct topic_route route = {
 	    .cli = r->watch.cli, .topic = r->topic, .needs_keys = true};
 	struct client_answer a;
-	enum wire_status st = route_find_checked(&route, 0, &a);
+	enum wire_status st = has_entry_cursor(&r->watch)
+				  ? route_find(&route, 0, &a)
+				  : route_find_checked(&route, 0, &a);
 
 	if (route.layout.parts > 0)
 		st = route_refuse(&route, &a);

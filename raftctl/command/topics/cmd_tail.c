@@ -55,7 +55,6 @@ struct tail {
 	bool is_routed;		   /* there was such a search */
 	bool is_new_topic;	   /* that topic was created meanwhile */
 	bool may_switch;	   /* to such a topic */
-	uint64_t polls;		   /* for such a topic, while following */
 	uint64_t stray_offset;	   /* see check_stray_records() */
 	struct mp_buf key, first, position; /* each ends with a NUL */
 };
@@ -379,13 +378,22 @@ check_streams(struct tail *t, struct client_answer *a)
 	return route_check_streams(&t->route, 0, a);
 }
 
-/* End the watch of an empty topic when a stream group has one of its name. */
+static bool
+has_new_topic(struct tail *t)
+{
+	struct client_answer a;
+
+	cli_restart_timeout(t->watch.cli);
+	(void)route_find(&t->route, CLIENT_ONCE, &a);
+	t->is_new_topic = t->route.layout.parts > 0;
+	return t->is_new_topic;
+}
+
+/* End the watch of an empty topic when Kafka has a topic of its name. */
 static int
 await_kafka_topic(struct watch *w, uint64_t *wait_ms)
 {
 	struct tail *t = (struct tail *)w;
-	struct client_answer a, check;
-	bool is_refused;
 
 	(void)wait_ms;
 	if (elapsed_ms(&t->routed_at) < ROUTE_MS)
@@ -393,17 +401,22 @@ await_kafka_topic(struct watch *w, uint64_t *wait_ms)
 	(void)clock_gettime(CLOCK_MONOTONIC, &t->routed_at);
 	if (w->last_id[0] != '\0' || !t->may_switch)
 		return check_stray_records(w, t->route.topic, &t->stray_offset);
-	/* The check asks all stream groups, so its interval doubles.  It comes
-	 * first, because Kafka writes a record before it creates partitions. */
-	t->polls++;
-	is_refused = (t->polls & (t->polls - 1)) == 0 &&
-		     check_streams(t, &check) == WIRE_USAGE;
-	cli_restart_timeout(w->cli);
-	(void)route_find(&t->route, CLIENT_ONCE, &a);
-	t->is_new_topic = t->route.layout.parts > 0;
-	if (t->is_new_topic)
-		return 0;
-	return is_refused ? cli_error(w->cli, &check.error) : -1;
+	return has_new_topic(t) ? 0 : -1;
+}
+
+/* Check the stream groups at the first pause, when the position is known. */
+static int
+begin_waiting(struct watch *w, uint64_t *wait_ms)
+{
+	struct tail *t = (struct tail *)w;
+	struct client_answer a;
+
+	(void)wait_ms;
+	w->handle_idle = await_kafka_topic;
+	if (!t->may_switch || check_streams(t, &a) != WIRE_USAGE)
+		return -1;
+	/* Kafka may have created the topic just now. */
+	return has_new_topic(t) ? 0 : cli_error(w->cli, &a.error);
 }
 
 /*
@@ -429,7 +442,7 @@ tail_entries(struct tail *t)
 	t->may_switch = t->is_routed && route_is_open(&t->route) &&
 			(t->watch.from == NULL || t->from != NULL);
 	if (t->watch.cli->group == NULL || t->watch.cli->group[0] == '\0')
-		t->watch.handle_idle = await_kafka_topic;
+		t->watch.handle_idle = begin_waiting;
 	status = watch_run(&t->watch);
 	if (status == 0 && !t->follow && check_streams(t, &a) != WIRE_OK)
 		return cli_error(t->watch.cli, &a.error);

@@ -579,8 +579,10 @@ add_plain_group(struct survey *v, struct topic_group *g, struct mp_span name)
 	v->group = g;
 	if (!g->is_streams) {
 		readers_check(&v->readers, v->cluster,
-		    key_topic_scan_readers(
-			v->cluster, g, name, readers_add_key_cb, &v->readers));
+		    readers_are_denied(v->cluster, g, name)
+			? WIRE_DENIED
+			: key_topic_scan_readers(v->cluster, g, name,
+			      readers_add_key_cb, &v->readers));
 		return key_topic_scan(v->cluster, g, name, count_entry_cb, v);
 	}
 	st = topic_describe(v->cluster, g, name, &t);

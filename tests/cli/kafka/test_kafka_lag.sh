@@ -84,7 +84,10 @@ is "a client that may read all keys sees all readers" "$(seen_by all)" \
 is "the right for TOPIC@ shows only the named readers" "$(seen_by named)" \
     "true copy"
 is "the right for the topic shows the topic, but no reader" \
-    "$(seen_by topic)" true
+    "$(seen_by topic)" false
+like "such a client gets a warning" \
+    "$(as topic raftctl -o text topic show plain 2>&1 >/dev/null)" \
+    '*readers may be missing*'
 is "a team sees each position of its own readers once" \
     "$(as team raftctl topic show plain | jq -c '[.readers_complete,
     (.readers[] | .reader, (.positions | length))]')" \

@@ -158,30 +158,37 @@ like "so does tail -f" "$(cat follow.err)" "*has written*-g 1*"
 
 # ---- a topic of a stream group without a record -----------------------------
 
+is_waiting() { # NUMBER of searches for a Kafka topic
+	[ "$(sed -n '/^watch/,$p' follow.err | grep -c ^get)" -ge "$1" ]
+}
+: >follow.err
 raftctl --explain tail -f web >followed 2>follow.err &
 follower=$!
 child $follower
-wait_for 30 grep -q ^watch follow.err
+wait_for 30 is_waiting 1
 raftctl -g b append web disk
 for command in "append web x" "append web" "tail web" "tail -n 0 web" \
-    "tail --from 0 web" "tail --reader r web" "tail --cursor web web"; do
+    "tail --from 0 web" "tail --reader r web" "tail --cursor web web" \
+    "tail -f web"; do
 	# shellcheck disable=SC2086 # split the command
 	like "$command names the stream group" \
 	    "$(echo x | failure $command)" "*use -g b,*=64"
 done
-for command in "ask web x" "replicate web -- cat"; do
+for command in "ask web x" "replicate web -- cat" \
+    "replicate --cursor replica web -- cat"; do
 	# shellcheck disable=SC2086 # split the command
 	like "$command refuses that topic" \
 	    "$(failure $command)" "*group 'b'*needs a key-value group*=64"
 done
-wait_for 60 gone $follower
-like "so does a tail -f that began earlier" "$(cat follow.err)" "*use -g b,*"
+ok "a tail -f that began earlier keeps waiting" wait_for 30 is_waiting 3
 is "they have written nothing to group 1" "$(raftctl ls web)" ""
 is "the refused cursor works with -g" \
     "$(printed -g b tail --cursor web web)" disk
 is "a similar name is free" \
     "$(printed tail we)$(printed append we 1)$(printed tail we)" 1
 is "-g 1 selects group 1" "$(printed -g 1 append web 1)" ""
+ok "that tail -f prints the entry" wait_for 30 has_line 1
+kill $follower
 is "append and tail keep using a topic of group 1" \
     "$(printed append web 2)$(printed tail --reader r web)" "1 2"
 is "for that, append waits for no further request" \
@@ -193,17 +200,36 @@ is "a reader with a position stays in the empty topic" \
     "$(failure tail --reader r web)" ""
 is "so does one with an entry's ID" \
     "$(failure tail --on-compacted resync --from "$id" web | grep -c =)" 0
+echo "$id" >replica
+raftctl --explain replicate --on-compacted resync --cursor replica web -- cat \
+    2>replica.err &
+replica=$!
+child $replica
+ok "so does a replica with a position" wait_for 30 grep -q ^watch replica.err
+kill $replica
 is "so does append --ttl" \
     "$(printed append --ttl 1h web 4)$(printed tail web)" 4
 is "the stream has got nothing" "$(printed -g b tail web)" disk
 
 frozen=$(pgrep -x -P "$(pid_of 1)" "raft-group$b")
 kill -s STOP "$frozen"
+# This append is stopped during its check, for its whole time limit.
+raftctl --explain -t 9s append late 1 2>late.err &
+late=$!
+child $late
+wait_for 30 grep -q ^list late.err
+kill -s STOP $late
+sleep 9 &
+sleeper=$!
 is "a topic of group 1 does not depend on a stream group" \
     "$(printed append web 5)$(printed tail web)" "4 5"
 like "a new one is created, with a warning" \
     "$(failure append fresh 1), $(printed tail fresh)" "*check*'b'*-g 1, 1"
 kill -s CONT "$frozen"
+wait $sleeper
+kill -s CONT $late
+wait $late
+is "the check uses none of the time limit" "$? $(printed tail late)" "0 1"
 
 # ---- a removed group --------------------------------------------------------
 
@@ -217,19 +243,46 @@ done
 
 # ---- narrow rights ----------------------------------------------------------
 
-raftctl -g a append own unseen
-raftctl -g a append mine unseen
-printf 'uid:%s write %s\n' "$(id -u)" "1 own/" "$(id -u)" "a views/" >access
-kill -s HUP "$(pid_of 1)"
-is_refused() { ! raftctl ls other 2>/dev/null; }
-wait_for 30 is_refused
+for topic in own mine shop-web shop-log; do
+	raftctl -g a append $topic unseen
+done
+raftctl -g a tail --reader r shop-web >out
+restrict() { # RULE...
+	version=$((${version:-0} + 1))
+	printf "uid:$(id -u) %s\n" "$@" "read 1 rules$version/" >access
+	kill -s HUP "$(pid_of 1)"
+	wait_for 30 has_rules
+	known=$(denials)
+}
+has_rules() { raftctl access rights | grep -q "rules$version/"; }
+denials() { grep -c event=denied "$RAFT_LAB/1.log"; }
+# Print the output of three commands, and the number of new denials.
+use_topic() {
+	echo "$(printed tail "$1")$(printed append "$1" 1)$(printed \
+	    tail "$1")" $(($(denials) - known))
+}
+readers() {
+	echo "$(raftctl topic show "$1" | jq -c '[.readers_complete,
+	    .readers[].reader]')" $(($(denials) - known))
+}
+restrict "write 1 own/" "write a views/"
 is "a client needs no new right for its topics in group 1" \
-    "$(printed tail own)$(printed append own 1)$(printed tail own)" 1
+    "$(use_topic own)" "1 0"
 is "a client needs no right in group 1 for a Kafka topic" \
     "$(printed append views narrow)$(printed tail views)" narrow
-printf 'uid:%s write %s\n' "$(id -u)" "1 mine/" "$(id -u)" "* team/" >access
-kill -s HUP "$(pid_of 1)"
-wait_for 30 raftctl ls team/
+known=$(denials)
+raftctl ls other 2>out
+is "the log counts a denial" $(($(denials) - known)) 1
+restrict "write 1 mine/" "write * team/"
 is "a client that may list the groups needs no right in them" \
-    "$(printed tail mine)$(printed append mine 1)$(printed tail mine)" 1
+    "$(use_topic mine)" "1 0"
+restrict "write * shop/" "write * shop-" "write * jobs/shop-"
+like "a team's topics are checked" "$(failure append shop-log x)" "*-g a,*=64"
+is "a team causes no denial" "$(use_topic shop-new)" "1 0"
+is "nor does its topic show" "$(readers shop-web)" '[true,"r"] 0'
+restrict "write * shop-web/" "write * shop-new/"
+for topic in shop-web shop-new; do
+	is "the rule for $topic/ cannot list its readers, and does not try" \
+	    "$(readers $topic)" '[false] 0'
+done
 end

@@ -9,6 +9,8 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "raftctl/command/readers/readable_prefixes.h"
+
 #define SEARCH_MS_MAX 3000 /* timeout for a group that does not respond */
 
 struct question {
@@ -25,13 +27,20 @@ answer_cb(const struct client_reply *reply, void *ctx)
 	q->status = reply->status;
 }
 
+/* Return the time limit of one step of the search. */
+static uint32_t
+step_ms(const struct cli *cli)
+{
+	return MIN(
+	    cli_attempt_ms(cli, SEARCH_MS_MAX), (cli_left_ms(cli) / 3) + 1);
+}
+
 /* Begin the call to a group, in the event loop of group 1. */
 static void
 ask_group(struct cli *cli, const char *topic, const struct registry_group *g,
     struct question *q)
 {
-	const uint32_t ms =
-	    MIN(cli_attempt_ms(cli, SEARCH_MS_MAX), (cli_left_ms(cli) / 3) + 1);
+	const uint32_t ms = step_ms(cli);
 	struct client_config config = cli_client_config(cli, ms);
 	struct mp_buf b = {0};
 	char number[12];
@@ -86,33 +95,47 @@ search_page(struct cli *cli, const char *topic, struct registry_page *page,
 	return true;
 }
 
-enum wire_status
-search_stream_groups(struct cli *cli, const char *topic, unsigned flags,
-    char name[REGISTRY_NAME_MAX + 1], struct client_answer *a)
+/* Return true if a rule for all groups allows every request of the search. */
+static bool
+may_search(struct cli *cli, const char *topic, unsigned flags)
 {
-	struct registry_page page = {.more = true};
+	struct readable_prefixes allowed;
+	struct wire_error e;
+	const bool may =
+	    prefixes_ask(&allowed, PREFIXES_IN_ALL_GROUPS, cli->sync,
+		CLIENT_READ | flags, step_ms(cli), &e) == WIRE_OK &&
+	    prefixes_cover(&allowed, mp_span(topic, strlen(topic)), '/');
+
+	prefixes_release(&allowed);
+	return may;
+}
+
+bool
+search_stream_groups(struct cli *cli, const char *topic, unsigned flags,
+    char name[REGISTRY_NAME_MAX + 1])
+{
+	const uint32_t left_ms = cli_left_ms(cli);
+	struct registry_page page = {.more = may_search(cli, topic, flags)};
 	struct mp_buf result = {0}; /* holds the page */
-	enum wire_status st = WIRE_OK;
 
 	name[0] = '\0';
-	while (st == WIRE_OK && page.more && name[0] == '\0') {
+	while (page.more && name[0] == '\0') {
+		struct client_answer a;
 		struct mp_buf b = {0};
 
 		registry_put_list(&b, page.last);
-		st = cli_try_call(
-		    cli, "list", &b, CLIENT_READ | flags, UINT32_MAX, a);
+		(void)cli_try_call(
+		    cli, "list", &b, CLIENT_READ | flags, step_ms(cli), &a);
 		mp_buf_release(&b);
 		mp_buf_release(&result);
-		result = a->result;
-		mp_buf_init(&a->result);
-		if (st != WIRE_OK)
+		result = a.result;
+		if (a.status != WIRE_OK ||
+		    registry_page(mp_span(result.data, result.len), &page) <
+			0 ||
+		    !search_page(cli, topic, &page, name))
 			break;
-		if (registry_page(mp_span(result.data, result.len), &page) < 0)
-			st = cli_set_error(a, WIRE_PROTOCOL_ERROR,
-			    "the response contains no list of groups");
-		else if (!search_page(cli, topic, &page, name))
-			st = cli_set_error(a, WIRE_BUG, "out of memory");
 	}
 	mp_buf_release(&result);
-	return st == WIRE_DENIED ? WIRE_OK : st;
+	cli_set_time_left(cli, left_ms);
+	return name[0] != '\0';
 }

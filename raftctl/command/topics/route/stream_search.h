@@ -2,8 +2,8 @@
  * stream_search.h - find a stream group that has a topic.
  *
  * Only Kafka's topics have a record in group 1, so the search must ask every
- * stream group.  It asks them at the same time, and waits for a third of the
- * command's remaining time at most.
+ * stream group.  It asks them at the same time.  The command can do without the
+ * search, so the search never fails, and uses none of the command's time limit.
  */
 #ifndef RAFTCTL_COMMAND_TOPICS_ROUTE_STREAM_SEARCH_H
 #define RAFTCTL_COMMAND_TOPICS_ROUTE_STREAM_SEARCH_H
@@ -12,14 +12,13 @@
 #include "raftctl/lib/records/registry.h"
 
 /*
- * Store the name of a stream group that has partition 0 of the topic, or "".
- * Skip the groups that the client may not list or read.  Warn of those that
- * fail, and skip them, too.
+ * Return true, and store its name, if a stream group has partition 0 of the
+ * topic.  Warn of the groups that fail, and skip them.  Search only if the
+ * server confirms that the client may read the topic in all groups.
  *
- * Group 1 must be selected.  After its error, fill in the answer, but print
- * nothing.
+ * The cli must be connected to group 1.
  */
-enum wire_status search_stream_groups(struct cli *cli, const char *topic,
-    unsigned flags, char name[REGISTRY_NAME_MAX + 1], struct client_answer *a);
+bool search_stream_groups(struct cli *cli, const char *topic, unsigned flags,
+    char name[REGISTRY_NAME_MAX + 1]);
 
 #endif

@@ -147,11 +147,9 @@ route_check_streams(
 	struct topic_route own = {.cli = r->cli, .topic = r->topic};
 	enum wire_status st;
 
-	if (!route_is_open(r))
+	if (!route_is_open(r) ||
+	    !search_stream_groups(r->cli, r->topic, flags, group))
 		return WIRE_OK;
-	st = search_stream_groups(r->cli, r->topic, flags, group, a);
-	if (st != WIRE_OK || group[0] == '\0')
-		return st;
 	st = find_entries(&own, false, flags, a);
 	if (st != WIRE_OK || own.is_shadowed)
 		return st;

@@ -25,6 +25,12 @@ find_cursor_home(const char *path)
 				  : HOME_NONE;
 }
 
+bool
+has_entry_cursor(const struct watch *w)
+{
+	return w->cursor != NULL && find_cursor_home(w->cursor) == HOME_ENTRIES;
+}
+
 /* Find out whether a group of the Kafka topic has a position of the reader. */
 static enum wire_status
 find_offsets(struct topic_route *r, const char *reader, enum home *home,

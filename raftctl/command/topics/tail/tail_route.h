@@ -14,6 +14,8 @@
 #include "raftctl/command/keys/watch/watch_changes.h"
 #include "raftctl/command/topics/route/topic_route.h"
 
+/* Return true if the reader has a cursor file with the ID of an entry. */
+bool has_entry_cursor(const struct watch *);
 /* Choose between group 1 and a Kafka topic.  `w` names the stored position. */
 int choose_reader_route(struct topic_route *, const struct watch *w);
 /* Report that group 1 now hides the Kafka topic that is being read. */
