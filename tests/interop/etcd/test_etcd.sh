@@ -259,13 +259,13 @@ like "etcdctl member list shows the gateway's URL" \
 types() { # PORT
 	curl -sf "http://127.0.0.1:$1/metrics" | sed -n 's/^# TYPE //p' | sort
 }
-# Print each metric with its labels.  Etcd 3.4 has no AuthStatus, and it shows
-# only those methods of v3lock and v3election that were called.  The versions
-# differ.
+# Print each metric with its labels.  Etcd 3.4 has neither AuthStatus nor
+# RangeStream, and it shows only those methods of v3lock and v3election that
+# were called.  The versions differ.
 series() { # PORT
 	curl -sf "http://127.0.0.1:$1/metrics" |
-	    sed '/^#/d; /AuthStatus/d; /"v3lock/d; /"v3election/d; s/ [^ ]*$//' |
-	    sed 's/_version="[^"]*"/_version/' | sort
+	    grep -vE '^#|AuthStatus|RangeStream|"v3lock|"v3election' |
+	    sed 's/ [^ ]*$//; s/_version="[^"]*"/_version/' | sort
 }
 types 2479 >raft.types
 series 2479 >raft.series
