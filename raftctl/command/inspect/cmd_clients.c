@@ -93,7 +93,7 @@ static int
 list_cluster(struct cli *cli, bool by_user)
 {
 	struct clients_query q = {.wants_connections = !by_user,
-	    .wants_all_groups = true,
+	    .wants_all_groups = cli->group == NULL,
 	    .users_max = LOAD_USERS_MAX,
 	    .limit_ms = cli_limit_ms(cli)};
 	struct member_answers servers;

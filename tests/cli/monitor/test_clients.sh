@@ -80,6 +80,8 @@ ok "a connection to another group has its address and watches" sh -c \
     .watches == 300 and .method == \"watch\" and .program == \"noisy?[2J/1\")'"
 is "-g selects one group" \
     "$(raftctl -j -g other clients --all | jq -sc 'map(.group) | unique')" '[2]'
+is "also if that is group 1" \
+    "$(raftctl -j -g 1 clients --all | jq -sc 'map(.group) | unique')" '[1]'
 
 start waiter locks "$(client_of "$follow")" 200
 kill $holder
