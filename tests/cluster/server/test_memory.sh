@@ -2,6 +2,7 @@
 # test_memory.sh: a server with a low memory limit, such as a service may set,
 # survives any number of changes to its keys.
 # no-tls: starts raftd by hand, on Unix sockets
+# seconds: 480 to parse 360 MB of JSON beside other tests
 . "$(dirname "$0")/../../common/lib.sh"
 case $build in
 *gcc | *clang) ;;
