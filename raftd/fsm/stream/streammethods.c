@@ -59,7 +59,7 @@ changes_positions(const struct stream_args *a, const struct fsm_report *r)
 	report_reader(a, r, FSM_CHANGES);
 }
 
-/* The list of members only begins at the name, so it can have any reader. */
+/* Report all names for `members`, which also lists the readers after a name. */
 static void
 reads_positions(const struct stream_args *a, const struct fsm_report *r)
 {

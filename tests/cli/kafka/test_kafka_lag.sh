@@ -126,7 +126,7 @@ for name in state@own plain@own/a plain; do
 	like "the right for the topic does not cover the reader $name" \
 	    "$(call_as tail stream.positions "[\"$name\"]")" '*DENIED*'
 done
-like "it allows to forget the topic's reader" \
+like "the right for the topic lets a client forget its reader" \
     "$(call_as tail stream.forget '["plain@own"]')" '*succeeded*'
 stop_restored
 
